@@ -119,14 +119,14 @@ const manyLogs = 256
 
 // closeLogs closes all open logs, and gives them their summaries.
 func (d *Dir) closeLogs() error {
-	var logs []closing
+	var logs []*closing
 	changed := 0
 	for _, l := range d.openLogs(true) {
-		if logs = append(logs, closing{Log: l}); l.changed.Load() {
+		if logs = append(logs, &closing{Log: l}); l.changed.Load() {
 			changed++
 		}
 	}
-	slices.SortFunc(logs, func(a, b closing) int { return strings.Compare(a.path, b.path) }) // a simulation needs the same order each time
+	slices.SortFunc(logs, func(a, b *closing) int { return strings.Compare(a.path, b.path) }) // a simulation needs the same order each time
 	var volume vfs.Volume
 	if changed >= d.manyLogs {
 		volume = d.volume
@@ -149,10 +149,18 @@ func (d *Dir) closeLogs() error {
 }
 
 // syncTogether completes the flushes of the logs that have left their syncs to the volume.
-func (d *Dir) syncTogether(logs []closing) error {
-	logs = slices.DeleteFunc(slices.Clone(logs), func(c closing) bool { return !c.unsynced })
-	renames := slices.DeleteFunc(slices.Clone(logs), func(c closing) bool { return !c.newEpochs })
-	err := d.volume.Sync()
+func (d *Dir) syncTogether(logs []*closing) error {
+	logs = slices.DeleteFunc(slices.Clone(logs), func(c *closing) bool { return !c.unsynced })
+	renames := slices.DeleteFunc(slices.Clone(logs), func(c *closing) bool { return !c.newEpochs })
+	err := d.inParallel(1+len(logs), func(i int) error {
+		if i == 0 {
+			return d.volume.Sync()
+		}
+		if c := logs[i-1]; !c.newEpochs {
+			c.examine() // the sync waits for the disk, and changes nothing that stat shows
+		}
+		return nil
+	})
 	if err == nil && len(renames) > 0 {
 		err = d.inParallel(len(renames), func(i int) error {
 			name := renames[i].file(leaderEpochFile)

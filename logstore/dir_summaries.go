@@ -49,7 +49,7 @@ func (d *Dir) holdsTrue(s *summary) bool {
 		return false // only a loaded log gets its entry back
 	}
 	folder := d.file(s.tp.name())
-	if files, ok := s.fingerprint(d.fs, folder); !ok || files != s.files {
+	if files, _, ok := s.fingerprint(d.fs, folder); !ok || files != s.files {
 		return false
 	}
 	if d.cleanShutdown || s.segments[len(s.segments)-1].Base == s.end {

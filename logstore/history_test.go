@@ -82,6 +82,7 @@ type history struct {
 	start   int64
 	end     int64
 	hw      int64
+	passed  int64 // the highest high watermark so far, but not above the end
 	durable int64 // records below this offset must survive a crash
 
 	// truncated has the batches that truncations removed. Until the next flush a crash may bring them back.
@@ -246,6 +247,7 @@ func (h *history) step() {
 		h.log.SetHighWatermark(h.end)
 	}
 	o := h.log.Offsets()
+	h.passed = min(max(h.passed, o.HighWatermark), o.LogEnd)
 	if o.LogStart != h.start || o.LogEnd != h.end {
 		h.t.Errorf("log has offsets %d to %d, the model has offsets %d to %d", o.LogStart, o.LogEnd, h.start, h.end)
 	}
@@ -381,7 +383,7 @@ func (h *history) truncate() {
 	h.truncated = append(h.truncated, h.batches[keep:]...)
 	h.batches = h.batches[:keep:keep]
 	h.end = at
-	h.hw = min(h.hw, h.end)
+	h.hw, h.passed = min(h.hw, h.end), min(h.passed, h.end)
 	h.durable = min(h.durable, at)
 	h.epoch++
 	h.looseProducers = h.looseProducers || at < h.cleanedTo

@@ -221,6 +221,7 @@ func (l *Log) loadEmpty(start int64) error {
 
 // loadTopicID compares the topic id that the caller expects with the id in the folder.
 func (l *Log) loadTopicID(entries []vfs.Entry, whole bool) error {
+	l.noteIDFile()
 	have, err := readPartitionMetadata(l.dir.fs, l.file(partitionMetadataFile))
 	if err != nil {
 		return err
@@ -259,8 +260,16 @@ func (l *Log) writeTopicID() error {
 	if err := f.Truncate(0); err != nil {
 		return err
 	}
-	_, err = f.WriteAt(formatPartitionMetadata(l.topicID), 0)
+	if _, err = f.WriteAt(formatPartitionMetadata(l.topicID), 0); err == nil {
+		l.noteIDFile()
+	}
 	return err
+}
+
+// noteIDFile spares Close a read of the topic id, which would cost more than all else that it does for a small log.
+func (l *Log) noteIDFile() {
+	info, _ := l.dir.fs.Stat(l.file(partitionMetadataFile)) // after an error, Close reads the file
+	l.idFile = versionOf(info)
 }
 
 // listSegments returns a segment for each .log file. It removes files that an interrupted deletion or copy left.

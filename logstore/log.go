@@ -46,8 +46,9 @@ type Log struct {
 	summary atomic.Pointer[storedSummary] // nil from the first change on; set under Dir.mu
 	asleep  atomic.Pointer[storedSummary] // while it is set, the log has no segments and no producers; see sleep.go
 	wakeMu  sync.Mutex
-	waking  bool // this Log only loads the files for a sleeping one
-	linked  bool // the folder has a symbolic link
+	waking  bool        // this Log only loads the files for a sleeping one
+	linked  bool        // the folder has a symbolic link
+	idFile  fileVersion // of partition.metadata, when it had topicID
 
 	// segments are sorted by base offset. A log has at least one segment. The slice is never changed in place: writers
 	// replace it under mu, and readers load it without a lock.

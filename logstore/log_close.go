@@ -10,7 +10,8 @@ import (
 // closing is a log on its way through Dir.closeLogs.
 type closing struct {
 	*Log
-	summary *summary // nil: the log gets no new summary
+	summary  *summary // nil: the log gets no new summary
+	examined bool     // the summary has its fingerprint
 	// The fields below are for a log that leaves its syncs to one sync of the volume.
 	unsynced  bool
 	end       int64 // the next recovery point
@@ -135,17 +136,29 @@ func (c *closing) writeUnsynced() error {
 	return errors.Join(err, f.Close())
 }
 
-// saveSummary is the last step. All files are durable, and no longer change.
-func (c *closing) saveSummary() {
-	if s := c.summary; s != nil && c.recoveryPoint.Load() == s.end {
-		var ok bool
-		if s.files, ok = s.fingerprint(c.dir.fs, c.path); ok && c.hasTopicID() {
-			c.setSummary(s.store())
-		}
+// examine completes the summary. The files no longer change, but need not be durable yet.
+func (c *closing) examine() {
+	if c.summary == nil || c.examined {
+		return
+	}
+	files, idFile, ok := c.summary.fingerprint(c.dir.fs, c.path)
+	if c.summary.files, c.examined = files, true; !ok || !c.hasTopicID(idFile) {
+		c.summary = nil
 	}
 }
 
-func (l *Log) hasTopicID() bool {
+// saveSummary is the last step. All files are durable.
+func (c *closing) saveSummary() {
+	if c.examine(); c.summary != nil && c.recoveryPoint.Load() == c.summary.end {
+		c.setSummary(c.summary.store())
+	}
+}
+
+// hasTopicID reports whether partition.metadata, which has this version now, still has the id of the log.
+func (l *Log) hasTopicID(now fileVersion) bool {
+	if now == l.idFile && now.changed != 0 {
+		return true
+	}
 	id, err := readPartitionMetadata(l.dir.fs, l.file(partitionMetadataFile))
 	return err == nil && id == l.topicID
 }

@@ -84,7 +84,7 @@ func (l *Log) loadSummarized(s summary) error {
 	l.segments.Store(loaded.segments.Load())
 	l.producers, l.snapshots, l.lastSnapshot, l.unsyncedSnapshots = loaded.producers, loaded.snapshots, loaded.lastSnapshot, loaded.unsyncedSnapshots
 	l.namesDirty.Store(loaded.namesDirty.Load())
-	l.linked = loaded.linked
+	l.linked, l.idFile = loaded.linked, loaded.idFile
 	l.firstUndecided.Store(l.producers.FirstUndecided())
 	_, version, _ := l.epochs.Unsaved()
 	if _, _, unsaved := loaded.epochs.Unsaved(); !unsaved && slices.Equal(l.epochs.Entries(), loaded.epochs.Entries()) {

@@ -279,6 +279,56 @@ func TestManyLogsShareSyncs(t *testing.T) {
 	}
 }
 
+// A summary has no transactions, so a log gets none while a marker is not replicated.
+func TestNoSummaryBeforeMarkerIsReplicated(t *testing.T) {
+	mem := vfs.NewMem((&clock{startMs}).now)
+	d := sure(openSummarizing(t, mem))
+	l := openTestLog(t, d, sleepConfig())
+	appendTxn(t, l, 1, 0, "v", 0)
+	sure(l.AppendMarker(Marker{ProducerID: 1, Commit: true}, 0))
+	l.SetHighWatermark(1)
+	if err := d.Close(); err != nil {
+		t.Fatal(err)
+	}
+	d = sure(openSummarizing(t, mem))
+	defer d.Close()
+	if got := openTestLog(t, d, sleepConfig()).Offsets(); got != (Offsets{0, 0, 1, 2}) {
+		t.Errorf("the log has the offsets %+v, want the last stable offset 0", got)
+	}
+}
+
+// A stop reads the topic id of a log only if its file was changed, and then the summary does not hide the change.
+func TestStopChecksTopicID(t *testing.T) {
+	const file = "/data/t-0/" + partitionMetadataFile
+	for _, created := range []bool{false, true} {
+		for _, id := range []uuid{{}, testTopicID, {9}} { // zero: the file stays
+			mem, opens := vfs.NewMem((&clock{startMs}).now), 0
+			if !created {
+				mem = stoppedLog(t, 3)
+			}
+			d := sure(openSummarizing(t, vfs.Inject(mem, func(op vfs.Op) error {
+				if op.Path == file && op.Kind == vfs.OpOpen {
+					opens++
+				}
+				return nil
+			})))
+			sure(openTestLog(t, d, sleepConfig()).AppendAsLeader(records(1, startMs, "v"), 5))
+			if id != (uuid{}) {
+				sure(sure(mem.Open(file)).WriteAt(formatPartitionMetadata(id), 0))
+			}
+			opens = 0
+			if err := d.Close(); err != nil || (opens == 0) != (id == uuid{}) {
+				t.Errorf("created %t, id %s: Close returned %v, and opened the file %d times", created, id, err, opens)
+			}
+			d = sure(openSummarizing(t, mem))
+			if _, sleeps := d.summarizedID(topicPartition{"t", 0}); sleeps == (id == uuid{9}) {
+				t.Errorf("created %t, id %s: the log has a summary: %t", created, id, sleeps)
+			}
+			d.Close()
+		}
+	}
+}
+
 // A log without a readable file of its leader epochs learns them from its batches. A small log gets no such file at a stop.
 func TestEpochsWithoutFile(t *testing.T) {
 	const file = "/data/t-0/" + leaderEpochFile
@@ -358,6 +408,10 @@ func (h *history) checkSummary(mem *vfs.Mem) {
 		d.RecordSizes()
 		l, err := d.OpenWhole("t", 0, testTopicID, h.cfg)
 		h.fatalIf(err)
+		// A marker that the high watermark has once passed limits the last stable offset no more. Only a replay brings that limit back.
+		hw := l.Offsets().HighWatermark
+		l.SetHighWatermark(h.passed)
+		l.SetHighWatermark(hw)
 		state := fmt.Sprint(l.Offsets(), l.Size(), l.unproven.Load())
 		if d.cleanShutdown { // recovery forgets epochs that have only a gap, so after a crash only the epochs of batches must agree
 			state += fmt.Sprint(l.epochs.Entries())

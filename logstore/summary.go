@@ -130,10 +130,18 @@ func splitSummaries(p []byte) (all [][]byte, ok bool) {
 	return all, true
 }
 
+// fileVersion changes when a file is written or replaced. `changed` is 0 if it is not known.
+type fileVersion struct {
+	changed, size int64
+	inode         uint64
+}
+
+func versionOf(info vfs.Info) fileVersion { return fileVersion{info.Changed, info.Size, info.Inode} }
+
 // fingerprint hashes what stat says about the folder of a log, its topic id, its segments, and the indexes that an append writes. The system
 // changes one of these numbers when a file is written, truncated, replaced, added or removed, and a copy cannot keep them. It returns false
 // if a file is missing, or if a segment has another size than in the summary.
-func (s *summary) fingerprint(fsys vfs.FS, folder string) (sum uint64, ok bool) {
+func (s *summary) fingerprint(fsys vfs.FS, folder string) (sum uint64, idFile fileVersion, ok bool) {
 	p := make([]byte, 0, 256)
 	add := func(name string) (vfs.Info, error) {
 		info, err := fsys.Stat(name)
@@ -144,26 +152,31 @@ func (s *summary) fingerprint(fsys vfs.FS, folder string) (sum uint64, ok bool) 
 		}
 		return info, err
 	}
-	names := []string{folder, folder + "/" + partitionMetadataFile}
+	idName := folder + "/" + partitionMetadataFile
+	names := []string{folder, idName}
 	if last := s.segments[len(s.segments)-1].Base; !s.bare {
 		names = append(names, fileName(folder, last, indexSuffix), fileName(folder, last, timeIndexSuffix))
 		if _, err := add(fileName(folder, last, txnIndexSuffix)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return 0, false
+			return 0, idFile, false
 		}
 	}
 	for _, name := range names {
-		if _, err := add(name); err != nil {
-			return 0, false
+		info, err := add(name)
+		if err != nil {
+			return 0, idFile, false
+		}
+		if name == idName {
+			idFile = versionOf(info)
 		}
 	}
 	for _, seg := range s.segments {
 		if info, err := add(fileName(folder, seg.Base, logSuffix)); err != nil || info.Size != seg.Bytes {
-			return 0, false
+			return 0, idFile, false
 		}
 	}
 	h := fnv.New64a()
 	h.Write(p)
-	return h.Sum64(), true
+	return h.Sum64(), idFile, true
 }
 
 // summarize describes a log that is being closed, without the fingerprint. It returns nil if the next start has to load the log.
