@@ -82,7 +82,7 @@ lint: ## run gofmt, go vet and staticcheck, and the linters of other languages o
 compat: ## test with real clients; QUICK=1 skips slow cases, BROKERS=3 starts a cluster, CLIENTS="kcat …" runs only these clients, COMPAT_ADDR=host:port tests a running broker
 	go run ./compat $(CLIENTS)
 
-bench: ## compare with Apache Kafka and write the tables in docs/performance.md and README.md; ROWS=groups,start-up measures only these rows; needs java, mvn, python3 and about an hour
+bench: ## compare with Apache Kafka and write the tables in docs/performance.md and README.md; ROWS=groups,start-up measures only these rows; needs java, mvn, python3 and about 75 minutes
 	go run ./integration/bench -rows "$(ROWS)" -report docs/performance.md -readme README.md
 
 scale: ## measure memory, open files, start and stop of a broker with PARTITIONS=10000; NODES=3 stops one of three nodes; BESIDE=file measures another program too; needs Linux
