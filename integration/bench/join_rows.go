@@ -145,18 +145,18 @@ func fillOld(ctx context.Context, addr string, want int) (topic string, partitio
 	if topic, err = newTopic(ctx, addr, oldPartitions); err != nil {
 		return "", 0, err
 	}
-	routes, err := leadersOf(ctx, addr, topic)
+	// A whole client, because these writes can block the disk for so long that the leaders change.
+	cl, err := kgo.NewClient(append(process.ClientOptions(addr), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchMaxBytes(16<<10), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
 	if err != nil {
 		return "", 0, err
 	}
-	batch := defaultLoad.encoded()
-	batches := want/len(batch) + 1
-	for _, r := range routes {
-		if _, err := r.produce(ctx, topic, batch, batches); err != nil {
-			return "", 0, err
-		}
+	defer cl.Close()
+	value, each, promise := noise.values(1, recordBytes)[0], want/recordBytes+1, kgo.AbortingFirstErrPromise(cl)
+	for i := range each * oldPartitions {
+		cl.Produce(ctx, &kgo.Record{Partition: int32(i % oldPartitions), Value: value}, promise.Promise())
 	}
-	return topic, batches * len(batch), nil
+	return topic, each * recordBytes, promise.Err()
 }
 
 // watchMoves waits until the fourth broker has its share of a topic within 10 %, and nothing moves any more. It returns the times around the
