@@ -90,6 +90,10 @@ type history struct {
 
 	sequences map[int64]int32 // next sequence number of each producer
 
+	// spent has the batches that were deleted from the start of the log. If the log forgets a producer, the model begins its sequence
+	// numbers again. A real producer would take a new epoch, because a crash can bring back a snapshot with the old batches.
+	spent map[sequenceRange]bool
+
 	// uncheckedBelow is the log start after the last crash. The crash may have brought back old batches below this
 	// offset. Readers cannot read them, so the test does not compare them with the model.
 	uncheckedBelow int64
@@ -108,6 +112,11 @@ type history struct {
 	looseProducers bool
 }
 
+type sequenceRange struct {
+	producer    int64
+	first, last int32
+}
+
 func runHistory(t *testing.T, seed uint64, ran *tally) {
 	ran.histories++
 	h := &history{t: t, ran: ran, rng: rand.New(rand.NewPCG(seed, 1)), clk: &clock{startMs}, epoch: 1, sequences: map[int64]int32{}, together: seed%2 == 0}
@@ -119,6 +128,7 @@ func runHistory(t *testing.T, seed uint64, ran *tally) {
 			t.Logf("replay: go test ./logstore -run TestHistories -seed %d -steps %d", seed, *historySteps)
 		}
 	}()
+	h.spent = map[sequenceRange]bool{}
 	h.cfg = smallConfig()
 	h.cfg.SegmentBytes = 500 + h.rng.IntN(4000)
 	h.cfg.IndexIntervalBytes = h.rng.IntN(300)
@@ -248,12 +258,17 @@ func (h *history) step() {
 	}
 	o := h.log.Offsets()
 	h.passed = min(max(h.passed, o.HighWatermark), o.LogEnd)
+	for _, b := range h.batches {
+		if b.LastOffset() < h.start && b.HasProducerID() && !b.IsControl() {
+			h.spent[sequenceRange{b.ProducerID(), b.BaseSequence(), b.LastSequence()}] = true
+		}
+	}
 	if o.LogStart != h.start || o.LogEnd != h.end {
 		h.t.Errorf("log has offsets %d to %d, the model has offsets %d to %d", o.LogStart, o.LogEnd, h.start, h.end)
 	}
 }
 
-// build returns a batch of one to four records, sometimes from an idempotent or transactional producer, or a marker.
+// build returns a batch of a few records, sometimes from an idempotent or transactional producer, or a marker.
 func (h *history) build() batch.Batch {
 	if h.rng.IntN(12) == 0 {
 		return h.buildMarker()
@@ -264,6 +279,9 @@ func (h *history) build() batch.Batch {
 		id := h.rng.Int64N(6)
 		w.ProducerID, w.ProducerEpoch, w.BaseSequence = id, 0, h.sequences[id]
 		w.Transactional = id >= firstTransactional
+		for h.spent[sequenceRange{id, w.BaseSequence, w.BaseSequence + int32(n) - 1}] {
+			n++
+		}
 		h.sequences[id] += int32(n)
 	}
 	for range n {
@@ -288,6 +306,7 @@ func (h *history) append() {
 		info.BaseOffset, info.LastOffset, h.epoch, b.ProducerID(), b.IsTransactional(), b.IsControl(), len(b))
 	if info.BaseOffset != h.end || info.Duplicate {
 		h.t.Errorf("append returned offset %d, duplicate %v, want offset %d and no duplicate", info.BaseOffset, info.Duplicate, h.end)
+		return
 	}
 	h.batches = append(h.batches, b)
 	h.end = b.LastOffset() + 1
