@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -62,7 +63,43 @@ func (c *Client) Throttle(ctx context.Context, moves []Move, rate int64) error {
 			}
 		}
 	}
-	return c.Configure(ctx, edits)
+	if err := c.Configure(ctx, edits); err != nil || len(edits) == 0 {
+		return err
+	}
+	c.awaitThrottle(ctx, edits)
+	return nil
+}
+
+// awaitThrottle waits until the brokers have their rates and the lists. Apache Kafka responds before that, and a move would begin at full speed.
+func (c *Client) awaitThrottle(ctx context.Context, edits map[Resource][]Operation) {
+	awaitEach(ctx, c, func(broker int32) kmsg.Request {
+		resources := slices.DeleteFunc(slices.Collect(maps.Keys(edits)), func(r Resource) bool {
+			return r.Type == kmsg.ConfigResourceTypeBroker && r != brokerResource(broker)
+		})
+		return describeRequest(resources, []string{leaderRate, followerRate, dirRate, leaderList, followerList})
+	}, func(out *kmsg.DescribeConfigsResponse) bool {
+		for _, r := range out.Resources {
+			for _, op := range edits[Resource{r.ResourceType, r.ResourceName}] {
+				if r.ErrorCode == 0 && !slices.ContainsFunc(r.Configs, func(p Property) bool { return shows(p, op) }) {
+					return false
+				}
+			}
+		}
+		return true
+	})
+}
+
+// shows reports whether a property has the rate or the replicas of an operation. Older versions of Kafka hide the value of a rate.
+func shows(p Property, op Operation) bool {
+	if p.Name != op.Name || p.IsSensitive {
+		return p.Name == op.Name
+	}
+	have := strings.Split(text(p.Value), ",")
+	slices.Sort(have)
+	return !slices.ContainsFunc(strings.Split(*op.Value, ","), func(want string) bool {
+		_, found := slices.BinarySearch(have, want)
+		return !found
+	})
 }
 
 // Unthrottle removes the throttles that finished moves of these topics have left; none means all topics. What the `running` moves or other

@@ -3,13 +3,19 @@
 package commands
 
 import (
+	"context"
+	"encoding/binary"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/cli/call"
 	"blumfeld/integration/wait"
@@ -139,6 +145,60 @@ func (c *target) moveSlowly(topic, goal, row string) {
 	c.awaitEverywhere("move --list "+topic, row)
 	c.cluster("move %s --follow --throttle 1GB", topic).want(0, `^Finished 1 move`)
 	c.awaitNoThrottle(topic)
+}
+
+// lateConfigs is a connection to a broker that, like Apache Kafka, applies a change of configuration after its response.
+type lateConfigs struct {
+	net.Conn
+	apply func(frame []byte)
+}
+
+func (c lateConfigs) Write(frame []byte) (int, error) {
+	if kmsg.Key(binary.BigEndian.Uint16(frame[4:])) != kmsg.IncrementalAlterConfigs {
+		return c.Conn.Write(frame)
+	}
+	c.apply(slices.Clone(frame))
+	validateOnly := slices.Clone(frame)
+	validateOnly[len(frame)-2] = 1 // the last field before the empty list of tags
+	return c.Conn.Write(validateOnly)
+}
+
+func TestClusterMoveWaitsForItsThrottle(t *testing.T) {
+	t.Parallel()
+	test := func(goal string) func(*testing.T, *target) {
+		return func(t *testing.T, c *target) {
+			c.nodes.CreateTopicOn(c.client(), "orders", []int32{1})
+			c.fillForMove("orders")
+			var late sync.WaitGroup
+			c.dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+				conn, err := c.nodes.Dial(ctx, network, address)
+				return lateConfigs{conn, func(frame []byte) {
+					late.Go(func() {
+						<-time.After(3 * time.Second)
+						conn, err := c.nodes.Dial(t.Context(), network, address)
+						if err != nil {
+							t.Error(err)
+							return
+						}
+						defer conn.Close()
+						if _, err = conn.Write(frame); err == nil {
+							_, err = conn.Read(make([]byte, 1))
+						}
+						if err != nil {
+							t.Error(err)
+						}
+					})
+				}}, err
+			}
+			c.cluster("move orders %s --throttle 1KB --detach --yes", goal).want(0)
+			late.Wait()
+			c.awaitEverywhere("move --list", `^orders-0 `)
+		}
+	}
+	t.Run("to a directory", func(t *testing.T) {
+		own(t, true, test("--broker 1 --to-dir /memory/b"), "log.dirs=/memory/a,/memory/b")
+	})
+	t.Run("to a broker", func(t *testing.T) { own(t, false, test("--to 2")) })
 }
 
 // awaitEverywhere waits until a command succeeds with each broker as its seed.
