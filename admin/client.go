@@ -164,14 +164,14 @@ func askAll[R kmsg.Response](ctx context.Context, c *Client, request func() kmsg
 
 // await waits until each broker that answers knows a change, so that the user's next step sees it. The change is made, so await cannot fail.
 func await[R kmsg.Response](ctx context.Context, c *Client, request func() kmsg.Request, knows func(R) bool) {
-	awaitEach(ctx, c, func(int32) kmsg.Request { return request() }, knows)
+	awaitEach(ctx, c, c.brokers, func(int32) kmsg.Request { return request() }, knows)
 }
 
-// awaitEach is await with a request for each broker.
-func awaitEach[R kmsg.Response](ctx context.Context, c *Client, request func(broker int32) kmsg.Request, knows func(R) bool) {
+// awaitEach is await for some brokers, with a request for each.
+func awaitEach[R kmsg.Response](ctx context.Context, c *Client, brokers []Broker, request func(broker int32) kmsg.Request, knows func(R) bool) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	late := &Client{kafka: c.kafka, timeout: c.timeout, seed: c.seed, brokers: slices.Clone(c.brokers), silent: maps.Clone(c.silent)} // its gaps do not count
+	late := &Client{kafka: c.kafka, timeout: c.timeout, seed: c.seed, brokers: slices.Clone(brokers), silent: maps.Clone(c.silent)} // its gaps do not count
 	for pauses := (backoff.Backoff{Min: 2 * time.Millisecond, Max: 100 * time.Millisecond}); ; {
 		requests := make(map[int32]kmsg.Request, len(late.brokers))
 		for _, b := range late.brokers {

@@ -63,7 +63,7 @@ func (c *Client) Throttle(ctx context.Context, moves []Move, rate int64) error {
 			}
 		}
 	}
-	if err := c.Configure(ctx, edits); err != nil || len(edits) == 0 {
+	if err := c.Configure(ctx, edits); err != nil {
 		return err
 	}
 	c.awaitThrottle(ctx, edits)
@@ -72,7 +72,8 @@ func (c *Client) Throttle(ctx context.Context, moves []Move, rate int64) error {
 
 // awaitThrottle waits until the brokers have their rates and the lists. Apache Kafka responds before that, and a move would begin at full speed.
 func (c *Client) awaitThrottle(ctx context.Context, edits map[Resource][]Operation) {
-	awaitEach(ctx, c, func(broker int32) kmsg.Request {
+	limited := slices.DeleteFunc(slices.Clone(c.brokers), func(b Broker) bool { return edits[brokerResource(b.ID)] == nil })
+	awaitEach(ctx, c, limited, func(broker int32) kmsg.Request {
 		resources := slices.DeleteFunc(slices.Collect(maps.Keys(edits)), func(r Resource) bool {
 			return r.Type == kmsg.ConfigResourceTypeBroker && r != brokerResource(broker)
 		})
