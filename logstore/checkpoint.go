@@ -1,10 +1,10 @@
 package logstore
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"unique"
 
 	"blumfeld/logstore/checkpoint"
@@ -20,43 +20,72 @@ const (
 	leaderEpochFile   = "leader-epoch-checkpoint"
 )
 
-// offsetMap has the offset of each log in a checkpoint file.
-type offsetMap map[topicPartition]int64
-
 type topicPartition struct {
 	topic     string
 	partition int32
 }
 
-func (m offsetMap) format() []byte {
-	lines := make([]string, 0, len(m))
-	for tp, offset := range m {
-		lines = append(lines, tp.topic+" "+strconv.Itoa(int(tp.partition))+" "+strconv.FormatInt(offset, 10))
+// entry is a line of a checkpoint file: a log, and the numbers after it.
+type entry struct {
+	tp      topicPartition
+	numbers [4]int64
+}
+
+func (tp topicPartition) line(numbers ...int64) string {
+	p := strconv.AppendInt(append(append(make([]byte, 0, 128), tp.topic...), ' '), int64(tp.partition), 10)
+	for _, n := range numbers {
+		p = strconv.AppendInt(append(p, ' '), n, 10)
 	}
+	return string(p)
+}
+
+func formatLines(lines []string) []byte {
 	slices.Sort(lines)
 	return checkpoint.Format(lines)
 }
 
-func parseOffsetMap(p []byte) (offsetMap, error) {
+// parseEntries parses a file whose entries have this count of numbers after the partition.
+func parseEntries(p []byte, count int) ([]entry, error) {
 	lines, err := checkpoint.Parse(p)
 	if err != nil {
 		return nil, err
 	}
-	m := make(offsetMap, len(lines))
+	entries := make([]entry, len(lines))
+	topic := ""
 	for i, line := range lines {
-		f := strings.Fields(string(line))
-		if len(f) != 3 {
-			return nil, fmt.Errorf("entry %d: %q is not a topic, a partition and an offset", i, line)
+		e, n := &entries[i], 0
+		for field := range bytes.FieldsSeq(line) {
+			switch n++; {
+			case n == 1 && string(field) != topic:
+				topic = unique.Make(string(field)).Value()
+			case n == 2:
+				var partition int64
+				partition, err = strconv.ParseInt(string(field), 10, 32)
+				e.tp = topicPartition{topic, int32(partition)}
+			case n > 2 && n <= 2+count:
+				if e.numbers[n-3], err = strconv.ParseInt(string(field), 10, 64); e.numbers[n-3] < 0 {
+					err = strconv.ErrRange
+				}
+			}
+			if err != nil {
+				return nil, fmt.Errorf("entry %d: %q: %w", i, line, err)
+			}
 		}
-		partition, err := strconv.ParseInt(f[1], 10, 32)
-		if err != nil {
-			return nil, fmt.Errorf("entry %d: partition: %w", i, err)
+		if n != 2+count {
+			return nil, fmt.Errorf("entry %d: %q has %d fields, not %d", i, line, n, 2+count)
 		}
-		offset, err := strconv.ParseInt(f[2], 10, 64)
-		if err != nil || offset < 0 {
-			return nil, fmt.Errorf("entry %d: %q is not a valid offset", i, f[2])
-		}
-		m[topicPartition{unique.Make(f[0]).Value(), int32(partition)}] = offset // a substring would keep the line in memory
 	}
-	return m, nil
+	return entries, nil
+}
+
+// offsetMap has the offset of each log in a checkpoint file.
+type offsetMap map[topicPartition]int64
+
+func parseOffsetMap(p []byte) (offsetMap, error) {
+	entries, err := parseEntries(p, 1)
+	m := make(offsetMap, len(entries))
+	for _, e := range entries {
+		m[e.tp] = e.numbers[0]
+	}
+	return m, err
 }

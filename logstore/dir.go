@@ -85,16 +85,13 @@ type Dir struct {
 
 	checkpointMu       sync.Mutex        // one checkpoint at a time; guards the two fields below
 	writtenCheckpoints map[string][]byte // digests of the files that exist
-	sizesUnsaved       bool              // sizesFile may have more than the field `sizes`
+	sizesUnsaved       bool              // sizesFile may have more than the slots
 
 	mu             sync.Mutex // guards the fields below; never held during I/O
-	logs           map[topicPartition]*opening
-	checkpointed   map[string]offsetMap              // the offsets that the next checkpoint writes, by file name; includes logs that are not open
-	sizes          map[topicPartition]segmentSizes   // the same for sizesFile
-	saved          map[string]bool                   // the files that agree with the two fields above, or are being written
-	summaries      map[topicPartition]*storedSummary // of the logs that are not open
-	summariesStale bool                              // summaryFile differs from the summaries in memory
-	claimed        map[topicPartition][16]byte       // see Log.isClaimed
+	slots          slots
+	saved          map[string]bool             // the checkpoint files that agree with the slots, or are being written
+	summariesStale bool                        // summaryFile differs from the summaries in memory
+	claimed        map[topicPartition][16]byte // see Log.isClaimed
 	closed         bool
 	// staleCheckpoints has the deleted logs that may still be in the checkpoint files; see clearStaleCheckpoints.
 	staleCheckpoints map[topicPartition]struct{}
@@ -143,9 +140,7 @@ func newDir(fsys vfs.FS, name string, o DirOptions) *Dir {
 		logger:             o.Logger.With("dir", name),
 		space:              diskSpace{fs: fsys, path: name, reserved: o.ReservedBytes},
 		warmBytes:          o.WarmBytes,
-		logs:               make(map[topicPartition]*opening),
-		checkpointed:       make(map[string]offsetMap),
-		sizes:              make(map[topicPartition]segmentSizes),
+		slots:              make(slots),
 		claimed:            make(map[topicPartition][16]byte),
 		maxName:            maxNameBytes,
 		manyLogs:           manyLogs,
@@ -207,15 +202,19 @@ func (d *Dir) load() error {
 	d.cleanShutdown = clean
 	d.cleanFileRemoved.Store(!clean) // without a clean shutdown there is no file to remove
 	var names []string
-	reads := [...]func() error{d.loadCheckpoints, func() (err error) { names, err = folders(d.fs, d.path); return err }}
+	reads := [...]func() error{d.loadSlots, func() (err error) { names, err = folders(d.fs, d.path); return err }}
 	if err := d.inParallel(len(reads), func(i int) error { return reads[i]() }); err != nil {
-		return err
-	}
-	if err := d.loadSummaries(); err != nil {
 		return err
 	}
 	d.noFutures.Store(!slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, futureFolderSuffix) }))
 	return d.removeLeftovers(names)
+}
+
+func (d *Dir) loadSlots() error {
+	if err := d.loadCheckpoints(); err != nil {
+		return err
+	}
+	return d.loadSummaries()
 }
 
 // removeLeftovers removes deleted logs and unfinished imports of earlier runs. The files are removed in the background.

@@ -24,38 +24,50 @@ type offsetFile struct {
 	rare   bool
 }
 
+// The positions of the files in `checkpoints`, and in a slot.
+const (
+	unprovenOffsets = iota
+	recoveryPoints
+	logStarts
+	highWatermarks
+	cleanerOffsets
+	offsetFiles
+)
+
 // checkpoints returns the checkpoint files in the order in which they are written.
-func checkpoints() []offsetFile {
-	return []offsetFile{
+func checkpoints() [offsetFiles]offsetFile {
+	return [...]offsetFile{
 		// This file has the offsets that Log.Unproven returns. After a crash, recovery can find such an offset again
 		// only if it is above the recovery point. So write this file before the file of the recovery points.
-		{name: unprovenFile, offset: (*Log).Unproven, rare: true},
-		{name: recoveryPointFile, offset: func(l *Log) (int64, bool) { return l.recoveryPoint.Load(), true }},
-		{name: logStartFile, offset: func(l *Log) (int64, bool) { return l.cut.limit(l.logStart.Load()), true }},
-		{name: highWatermarkFile, offset: func(l *Log) (int64, bool) { return l.Offsets().HighWatermark, true }},
-		{name: cleanerOffsetFile, offset: func(l *Log) (int64, bool) { at := l.cleanedTo.Load(); return at, at >= 0 }},
+		unprovenOffsets: {name: unprovenFile, offset: (*Log).Unproven, rare: true},
+		recoveryPoints:  {name: recoveryPointFile, offset: func(l *Log) (int64, bool) { return l.recoveryPoint.Load(), true }},
+		logStarts:       {name: logStartFile, offset: func(l *Log) (int64, bool) { return l.cut.limit(l.logStart.Load()), true }},
+		highWatermarks:  {name: highWatermarkFile, offset: func(l *Log) (int64, bool) { return l.Offsets().HighWatermark, true }},
+		cleanerOffsets:  {name: cleanerOffsetFile, offset: func(l *Log) (int64, bool) { at := l.cleanedTo.Load(); return at, at >= 0 }},
 	}
 }
 
 // loadCheckpoints reads the checkpoint files.
 func (d *Dir) loadCheckpoints() error {
-	for _, c := range checkpoints() {
-		name := c.name
-		p, err := vfs.ReadFile(d.fs, d.file(name), checkpoint.MaxBytes)
+	for file, c := range checkpoints() {
+		p, err := vfs.ReadFile(d.fs, d.file(c.name), checkpoint.MaxBytes)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		m, err := parseOffsetMap(p)
+		entries, err := parseEntries(p, 1)
 		if err != nil {
 			// Without the recovery points, logs are checked from their beginning. Without the start offsets, they start
 			// at their first segment.
-			d.logger.Warn("unreadable checkpoint", "file", d.file(name), "err", err)
-			m, p = nil, nil
+			d.logger.Warn("unreadable checkpoint", "file", d.file(c.name), "err", err)
+			p = nil
 		}
-		if m == nil {
-			m = offsetMap{}
+		if len(d.slots) == 0 {
+			d.slots = make(slots, len(entries))
 		}
-		d.checkpointed[name], d.writtenCheckpoints[name], d.saved[name] = m, digest(p), len(p) > 0
+		for _, e := range entries {
+			d.slots.edit(e.tp).setOffset(file, e.numbers[0], true)
+		}
+		d.writtenCheckpoints[c.name], d.saved[c.name] = digest(p), len(p) > 0
 	}
 	return d.loadSizes()
 }
@@ -69,18 +81,16 @@ func digest(contents []byte) []byte {
 	return sum[:]
 }
 
-// restoreCheckpointed sets the checkpointed offsets of a log that is being opened.
-func (d *Dir) restoreCheckpointed(l *Log) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	l.recoveryPoint.Store(d.checkpointed[recoveryPointFile][l.tp])
-	l.logStart.Store(d.checkpointed[logStartFile][l.tp])
-	l.highWatermark.Store(d.checkpointed[highWatermarkFile][l.tp])
-	if at, ok := d.checkpointed[cleanerOffsetFile][l.tp]; ok {
-		l.cleanedTo.Store(at)
+// restore sets the checkpointed offsets of a log that is being opened.
+func (l *Log) restore(r *slot) {
+	l.recoveryPoint.Store(r.offsets[recoveryPoints])
+	l.logStart.Store(r.offsets[logStarts])
+	l.highWatermark.Store(r.offsets[highWatermarks])
+	if r.has[cleanerOffsets] {
+		l.cleanedTo.Store(r.offsets[cleanerOffsets])
 	}
-	if at, ok := d.checkpointed[unprovenFile][l.tp]; ok {
-		l.unproven.Store(at)
+	if r.has[unprovenOffsets] {
+		l.unproven.Store(r.offsets[unprovenOffsets])
 	}
 }
 
@@ -113,8 +123,8 @@ func (d *Dir) checkpointFailed(err error) error {
 func (d *Dir) writeCheckpoints() error {
 	d.mu.Lock()
 	stale := slices.Collect(maps.Keys(d.staleCheckpoints))
+	logs := d.slots.open()
 	d.mu.Unlock()
-	logs := d.openLogs(false)
 	type file struct {
 		name     string
 		contents []byte
@@ -125,29 +135,8 @@ func (d *Dir) writeCheckpoints() error {
 	if d.sizesUnsaved = sizes != nil && !bytes.Equal(digest(sizes), d.writtenCheckpoints[sizesFile]); d.sizesUnsaved {
 		changed = append(changed, file{sizesFile, sizes})
 	}
-	for _, c := range checkpoints() {
-		d.mu.Lock()
-		offsets, saved := d.checkpointed[c.name], d.saved[c.name]
-		for _, l := range logs {
-			tp := l.tp
-			if o := d.logs[tp]; o == nil || o.log != l {
-				continue
-			}
-			offset, ok := c.offset(l)
-			if old, had := offsets[tp]; ok && (!had || old != offset) {
-				offsets[tp], saved = offset, false
-			} else if had && !ok {
-				delete(offsets, tp)
-				saved = false
-			}
-		}
-		var p []byte
-		if missing := c.rare && len(offsets) == 0 && d.writtenCheckpoints[c.name] == nil; !saved && !missing {
-			p = offsets.format()
-		}
-		d.saved[c.name] = true
-		d.mu.Unlock()
-		if p != nil && !bytes.Equal(digest(p), d.writtenCheckpoints[c.name]) {
+	for i, c := range checkpoints() {
+		if p := d.formatOffsets(i, c, logs); p != nil && !bytes.Equal(digest(p), d.writtenCheckpoints[c.name]) {
 			changed = append(changed, file{c.name, p})
 		}
 	}
@@ -174,32 +163,53 @@ func (d *Dir) writeCheckpoints() error {
 	return nil
 }
 
+// formatOffsets returns the next contents of a file, or nil if the file is not needed or up to date. The caller holds checkpointMu.
+func (d *Dir) formatOffsets(file int, c offsetFile, logs []openSlot) []byte {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	saved := d.saved[c.name]
+	for _, r := range logs {
+		if offset, ok := c.offset(r.open); r.log == r.open && r.setOffset(file, offset, ok) {
+			saved = false
+		}
+	}
+	if d.saved[c.name] = true; saved {
+		return nil
+	}
+	var lines []string
+	for tp, r := range d.slots {
+		if r.has[file] {
+			lines = append(lines, tp.line(r.offsets[file]))
+		}
+	}
+	if c.rare && len(lines) == 0 && d.writtenCheckpoints[c.name] == nil {
+		return nil
+	}
+	return formatLines(lines)
+}
+
 // Checkpoints returns how many checkpoint files were written since the directory was opened. It stays the same while all logs are idle.
 func (d *Dir) Checkpoints() int64 { return d.checkpoints.Load() }
 
 // setCheckpointed changes an entry of a log that is not open. The caller holds mu.
-func (d *Dir) setCheckpointed(name string, tp topicPartition, offset int64) {
-	d.checkpointed[name][tp], d.saved[name] = offset, false
+func (d *Dir) setCheckpointed(file int, tp topicPartition, offset int64) {
+	d.slots.edit(tp).setOffset(file, offset, true)
+	d.saved[checkpoints()[file].name] = false
 }
 
 // dropCheckpoints removes a log from the checkpoints. The caller holds mu.
 func (d *Dir) dropCheckpoints(tp topicPartition) {
-	if d.summaries[tp] != nil {
-		delete(d.summaries, tp)
-		d.summariesStale = true
+	r := d.slots[tp]
+	if r == nil {
+		return
 	}
-	if _, ok := d.sizes[tp]; ok {
-		delete(d.sizes, tp)
+	if r.isListed() {
 		d.staleCheckpoints[tp] = struct{}{}
 		clear(d.saved)
 	}
-	for _, m := range d.checkpointed {
-		if _, ok := m[tp]; ok {
-			delete(m, tp)
-			d.staleCheckpoints[tp] = struct{}{}
-			clear(d.saved)
-		}
-	}
+	d.summariesStale = d.summariesStale || r.summary != nil
+	*r = slot{opening: r.opening, log: r.log}
+	d.slots.prune(tp)
 }
 
 // clearStaleCheckpoints is called before a log is created. An entry in the checkpoint files may belong to an earlier
@@ -220,26 +230,26 @@ func (d *Dir) clearStaleCheckpoints(tp topicPartition) error {
 
 // lowerRecoveryPoint moves the recovery point of a log back, in memory and on disk. The log is being opened.
 func (d *Dir) lowerRecoveryPoint(l *Log, offset int64) error {
-	return d.lower(l, offset, map[string]*atomic.Int64{recoveryPointFile: &l.recoveryPoint})
+	return d.lower(l, offset, map[int]*atomic.Int64{recoveryPoints: &l.recoveryPoint})
 }
 
 // lowerCheckpoints moves the recovery point and the first dirty offset of a log back to the end of the log, in memory
 // and on disk. Without this, recovery would trust the next records without reading them, and the cleaner would treat
 // them as clean. The log is being opened.
 func (d *Dir) lowerCheckpoints(l *Log, end int64) error {
-	return d.lower(l, end, map[string]*atomic.Int64{recoveryPointFile: &l.recoveryPoint, cleanerOffsetFile: &l.cleanedTo})
+	return d.lower(l, end, map[int]*atomic.Int64{recoveryPoints: &l.recoveryPoint, cleanerOffsets: &l.cleanedTo})
 }
 
-func (d *Dir) lower(l *Log, offset int64, checkpoints map[string]*atomic.Int64) error {
-	before := make(map[string]int64)
+func (d *Dir) lower(l *Log, offset int64, checkpoints map[int]*atomic.Int64) error {
+	before := make(map[int]int64)
 	d.mu.Lock()
-	for name, at := range checkpoints {
+	for file, at := range checkpoints {
 		if at.Load() <= offset {
 			continue
 		}
 		at.Store(offset)
-		before[name] = d.checkpointed[name][l.tp]
-		d.setCheckpointed(name, l.tp, offset)
+		before[file] = d.slots.get(l.tp).offsets[file]
+		d.setCheckpointed(file, l.tp, offset)
 	}
 	d.mu.Unlock()
 	if len(before) == 0 {
@@ -251,8 +261,8 @@ func (d *Dir) lower(l *Log, offset int64, checkpoints map[string]*atomic.Int64) 
 		// writes the files.
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		for name, at := range before {
-			d.setCheckpointed(name, l.tp, at)
+		for file, at := range before {
+			d.setCheckpointed(file, l.tp, at)
 		}
 	}
 	return err

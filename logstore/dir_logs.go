@@ -3,23 +3,13 @@ package logstore
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"path"
-	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
-
-// opening is a log that is open or is being opened.
-type opening struct {
-	done sync.WaitGroup
-	log  *Log // set under Dir.mu; nil until the log is open
-	err  error
-}
 
 // Logs returns all logs in the directory, open and closed, sorted by topic and partition. It recovers no log. If the
 // directory cannot be read, it goes offline, and the result is nil.
@@ -68,56 +58,64 @@ func (d *Dir) openLog(tp topicPartition, topicID [16]byte, cfg Config, whole boo
 
 // openIn opens the log in the given folder.
 func (d *Dir) openIn(folder string, tp topicPartition, topicID [16]byte, cfg Config, whole bool) (*Log, error) {
+	now := d.nowMs()
 	d.mu.Lock()
 	if d.closed {
 		d.mu.Unlock()
 		return nil, errClosed(d.path)
 	}
-	o := d.logs[tp]
-	if o == nil {
-		o = new(opening)
-		o.done.Add(1)
-		d.logs[tp] = o
+	r := d.slots.edit(tp)
+	l, o := r.log, r.opening
+	switch {
+	case l != nil:
 		d.mu.Unlock()
-		l, err := d.open(folder, tp, topicID, cfg, whole)
-		d.mu.Lock()
-		if o.log, o.err = l, err; err != nil {
-			delete(d.logs, tp)
+	case o != nil:
+		d.mu.Unlock()
+		if o.done.Wait(); o.err != nil {
+			return nil, o.err
 		}
+		l = o.log
+	default:
+		l = d.newLog(d.file(folder), tp, topicID, d.share(cfg))
+		l.lastFlush.Store(now)
+		if d.restoreOrSleep(l, r, folder) {
+			r.log = l
+			d.mu.Unlock()
+			break
+		}
+		r.opening = new(opening)
+		r.opening.done.Add(1)
 		d.mu.Unlock()
-		o.done.Done()
-	} else {
-		d.mu.Unlock()
-		o.done.Wait()
+		if err := d.loadOpening(l, r, folder, whole); err != nil {
+			return nil, err
+		}
 	}
-	if o.err != nil {
-		return nil, o.err
-	}
-	if topicID != [16]byte{} && o.log.topicID != topicID {
-		return nil, fmt.Errorf("%s is open with topic id %s, not %s: %w", tp.name(), uuid(o.log.topicID), uuid(topicID), kerr.InconsistentTopicID)
-	}
-	return o.log, nil
-}
-
-func (d *Dir) open(folder string, tp topicPartition, topicID [16]byte, cfg Config, whole bool) (*Log, error) {
-	l := d.newLog(d.file(folder), tp, topicID, d.share(cfg))
-	d.restoreCheckpointed(l)
-	if d.takeSummary(l, folder) {
-		return l, nil
-	}
-	err := l.load(d.cleanShutdown, whole)
-	d.mu.Lock()
-	if err == nil {
-		delete(d.claimed, tp)
-	} else if !whole && folder == tp.name() && IsTransient(err) {
-		d.claimed[tp] = topicID
-	}
-	d.mu.Unlock()
-	if err != nil {
-		l.closeFiles()
-		return nil, l.failed("open", err)
+	if topicID != [16]byte{} && l.topicID != topicID {
+		return nil, fmt.Errorf("%s is open with topic id %s, not %s: %w", tp.name(), uuid(l.topicID), uuid(topicID), kerr.InconsistentTopicID)
 	}
 	return l, nil
+}
+
+// loadOpening loads a log, and ends the opening of its slot.
+func (d *Dir) loadOpening(l *Log, r *slot, folder string, whole bool) error {
+	topicID := l.topicID
+	err := l.load(d.cleanShutdown, whole)
+	claims := !whole && folder == l.tp.name() && IsTransient(err)
+	if err != nil {
+		l.closeFiles()
+		err = l.failed("open", err)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	o := r.opening
+	if o.log, o.err, r.opening = l, err, nil; err == nil {
+		r.log = l
+		delete(d.claimed, l.tp)
+	} else if d.slots.prune(l.tp); claims {
+		d.claimed[l.tp] = topicID
+	}
+	o.done.Done()
+	return err
 }
 
 // isClaimed reports whether Open would have given the folder of the log its topic id, but has failed for a temporary reason.
@@ -130,7 +128,6 @@ func (l *Log) isClaimed() bool {
 func (d *Dir) newLog(path string, tp topicPartition, topicID [16]byte, cfg *Config) *Log {
 	l := &Log{dir: d, tp: tp, topicID: topicID, path: path}
 	l.cfg.Store(cfg)
-	l.lastFlush.Store(d.nowMs())
 	l.cleanedTo.Store(-1)
 	for _, none := range [...]*atomic.Int64{&l.firstUndecided, &l.firstUnreplicated, &l.gapEnd, &l.unproven} {
 		none.Store(math.MaxInt64)
@@ -142,8 +139,13 @@ func (d *Dir) newLog(path string, tp topicPartition, topicID [16]byte, cfg *Conf
 // and returns them too.
 func (d *Dir) openLogs(wait bool) []*Log {
 	if wait {
+		var pending []*opening
 		d.mu.Lock()
-		pending := slices.Collect(maps.Values(d.logs))
+		for _, r := range d.slots {
+			if r.opening != nil {
+				pending = append(pending, r.opening)
+			}
+		}
 		d.mu.Unlock()
 		for _, o := range pending {
 			o.done.Wait()
@@ -151,10 +153,10 @@ func (d *Dir) openLogs(wait bool) []*Log {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	logs := make([]*Log, 0, len(d.logs))
-	for _, o := range d.logs {
-		if o.log != nil {
-			logs = append(logs, o.log)
+	logs := make([]*Log, 0, len(d.slots))
+	for _, r := range d.slots {
+		if r.log != nil {
+			logs = append(logs, r.log)
 		}
 	}
 	return logs
@@ -270,7 +272,9 @@ func (d *Dir) retireLog(l *Log, folder string) error {
 func (d *Dir) dropLog(tp topicPartition) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	delete(d.logs, tp)
+	if r := d.slots[tp]; r != nil {
+		r.log = nil
+	}
 	delete(d.claimed, tp)
 	d.dropCheckpoints(tp)
 }

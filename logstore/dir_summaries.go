@@ -24,28 +24,35 @@ func (d *Dir) loadSummaries() error {
 	if !ok {
 		d.logger.Warn("unreadable checkpoint", "file", d.file(summaryFile))
 	}
-	d.summaries = make(map[topicPartition]*storedSummary, len(all))
+	type checked struct {
+		tp     topicPartition
+		stored *storedSummary // nil if it does not hold true
+	}
+	results := make([]checked, len(all))
 	_ = d.inParallel(len(all), func(i int) error {
 		if s, ok := parseSummary(all[i]); ok && d.holdsTrue(&s) {
-			s.tp.topic = unique.Make(s.tp.topic).Value()
-			d.mu.Lock()
-			defer d.mu.Unlock()
-			d.summaries[s.tp] = &storedSummary{all[i], s.size()}
+			results[i] = checked{topicPartition{unique.Make(s.tp.topic).Value(), s.tp.partition}, &storedSummary{all[i], s.size()}}
 		}
 		return nil
 	})
-	d.summariesStale = !ok || len(d.summaries) < len(all)
+	d.summariesStale = !ok
+	for _, c := range results {
+		if c.stored == nil {
+			d.summariesStale = true
+		} else {
+			d.slots.edit(c.tp).summary = c.stored
+		}
+	}
 	return nil
 }
 
 // holdsTrue reports whether a log still is as its summary says. No log is open yet.
 func (d *Dir) holdsTrue(s *summary) bool {
-	_, unproven := d.checkpointed[unprovenFile][s.tp]
-	if unproven || d.checkpointed[recoveryPointFile][s.tp] != s.end || d.checkpointed[logStartFile][s.tp] != s.start ||
-		d.checkpointed[cleanerOffsetFile][s.tp] > s.end {
+	r := d.slots.get(s.tp)
+	if r.has[unprovenOffsets] || r.offsets[recoveryPoints] != s.end || r.offsets[logStarts] != s.start || r.offsets[cleanerOffsets] > s.end {
 		return false
 	}
-	if _, sized := d.sizes[s.tp]; !sized && s.end > s.start {
+	if !r.sized && s.end > s.start {
 		return false // only a loaded log gets its entry back
 	}
 	folder := d.file(s.tp.name())
@@ -63,7 +70,7 @@ func (d *Dir) holdsTrue(s *summary) bool {
 // summarizedID returns the topic id of a log that is not open, if its summary holds true.
 func (d *Dir) summarizedID(tp topicPartition) (id [16]byte, ok bool) {
 	d.mu.Lock()
-	stored := d.summaries[tp]
+	stored := d.slots.get(tp).summary
 	d.mu.Unlock()
 	if stored == nil {
 		return id, false
@@ -72,16 +79,12 @@ func (d *Dir) summarizedID(tp topicPartition) (id [16]byte, ok bool) {
 	return [16]byte(rest), true
 }
 
-// takeSummary passes a summary from the directory to the log that is being opened, and reports whether the log sleeps now.
-func (d *Dir) takeSummary(l *Log, folder string) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	stored := d.summaries[l.tp]
-	if stored == nil {
+// restoreOrSleep gives a log that is being opened what its slot has, and reports whether the log sleeps now. The caller holds mu.
+func (d *Dir) restoreOrSleep(l *Log, r *slot, folder string) bool {
+	l.restore(r)
+	stored := r.summary
+	if r.summary = nil; stored == nil {
 		return false
-	}
-	if delete(d.summaries, l.tp); len(d.summaries) == 0 {
-		d.summaries = nil // an empty map keeps its memory
 	}
 	s := stored.decode()
 	if folder != l.tp.name() || l.topicID != [16]byte{} && l.topicID != s.topicID {
@@ -113,12 +116,13 @@ func (d *Dir) saveSummaries() error {
 	}
 	d.summariesStale = false
 	var all [][]byte
-	for _, s := range d.summaries {
-		all = append(all, s.encoded)
-	}
-	for _, o := range d.logs {
-		if o.log != nil && o.log.summary.Load() != nil {
-			all = append(all, o.log.summary.Load().encoded)
+	for _, r := range d.slots {
+		s := r.summary
+		if r.log != nil {
+			s = r.log.summary.Load()
+		}
+		if s != nil {
+			all = append(all, s.encoded)
 		}
 	}
 	d.mu.Unlock()

@@ -286,3 +286,11 @@ func FuzzTextFiles(f *testing.F) {
 		}
 	})
 }
+
+func (m offsetMap) format() []byte {
+	var lines []string
+	for tp, offset := range m {
+		lines = append(lines, tp.line(offset))
+	}
+	return formatLines(lines)
+}

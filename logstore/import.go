@@ -47,7 +47,7 @@ func (d *Dir) ImportLog(from fs.FS, log FoundLog, indexes bool) error {
 	// has not filled them yet.
 	if base, ok := lastSegment(from, folder); ok {
 		d.mu.Lock()
-		d.setCheckpointed(recoveryPointFile, topicPartition{log.Topic, log.Partition}, base)
+		d.setCheckpointed(recoveryPoints, topicPartition{log.Topic, log.Partition}, base)
 		d.mu.Unlock()
 	}
 	return nil

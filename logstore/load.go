@@ -27,7 +27,7 @@ import (
 //
 // If `whole` is true, `load` returns a *Shortfall instead of accepting one.
 func (l *Log) load(clean, whole bool) error {
-	l.producers = producer.NewState(&l.dir.producers)
+	l.loaded = &loaded{producers: producer.NewState(&l.dir.producers)}
 	entries, err := l.dir.fs.ReadDir(l.path)
 	if errors.Is(err, fs.ErrNotExist) && !l.waking {
 		return l.create()
@@ -266,7 +266,7 @@ func (l *Log) writeTopicID() error {
 	return err
 }
 
-// noteIDFile spares Close a read of the topic id, which would cost more than all else that it does for a small log.
+// noteIDFile spares Close a read of the topic id.
 func (l *Log) noteIDFile() {
 	info, _ := l.dir.fs.Stat(l.file(partitionMetadataFile)) // after an error, Close reads the file
 	l.idFile = versionOf(info)

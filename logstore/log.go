@@ -46,9 +46,7 @@ type Log struct {
 	summary atomic.Pointer[storedSummary] // nil from the first change on; set under Dir.mu
 	asleep  atomic.Pointer[storedSummary] // while it is set, the log has no segments and no producers; see sleep.go
 	wakeMu  sync.Mutex
-	waking  bool        // this Log only loads the files for a sleeping one
-	linked  bool        // the folder has a symbolic link
-	idFile  fileVersion // of partition.metadata, when it had topicID
+	waking  bool // this Log only loads the files for a sleeping one
 
 	// segments are sorted by base offset. A log has at least one segment. The slice is never changed in place: writers
 	// replace it under mu, and readers load it without a lock.
@@ -67,19 +65,26 @@ type Log struct {
 	cleanedTo         atomic.Int64 // first dirty offset after the last cleaning; -1 if the log was never cleaned
 	cut               unsyncedCut
 
-	mu                sync.Mutex // the writer lock
-	producers         producer.State
-	snapshots         []int64 // offsets of the .snapshot files, ascending
-	lastSnapshot      int64   // offset that needs no new snapshot: it has one, or the producer state is empty
-	unsyncedSnapshots []int64 // offsets of the snapshots that were written since the last flush
-	endRecovered      bool    // recovery repaired the last segment although the shutdown was clean
-	epochsLearned     bool    // `load` has taken the leader epochs from the batches
-	metaDirty         bool    // partition.metadata was written but not synced
+	mu      sync.Mutex // the writer lock
+	*loaded            // nil until the log is awake; mu guards the fields that change after `load`
 
 	hwMu             sync.Mutex        // a leaf lock: no other lock is taken while it is held
 	unreplicatedTxns []unreplicatedTxn // ended transactions with a marker at or above the high watermark, sorted by marker
 
 	reports damageReports
+}
+
+// loaded is the part of a Log that comes from its files. A sleeping log does not need its memory.
+type loaded struct {
+	producers         producer.State
+	snapshots         []int64     // offsets of the .snapshot files, ascending
+	lastSnapshot      int64       // offset that needs no new snapshot: it has one, or the producer state is empty
+	unsyncedSnapshots []int64     // offsets of the snapshots that were written since the last flush
+	endRecovered      bool        // recovery repaired the last segment although the shutdown was clean
+	epochsLearned     bool        // `load` has taken the leader epochs from the batches
+	metaDirty         bool        // partition.metadata was written but not synced
+	linked            bool        // the folder has a symbolic link
+	idFile            fileVersion // of partition.metadata, when it had topicID
 }
 
 // Topic returns the name of the log's topic.

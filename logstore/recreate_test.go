@@ -79,7 +79,7 @@ func TestLogWithoutSegments(t *testing.T) {
 	}
 	openTestLog(t, openTestDirManual(t, mem, clk), smallConfig())
 	killed := openTestDirManual(t, mem.Clone(), clk)
-	if got := killed.checkpointed[recoveryPointFile][topicPartition{"t", 0}]; got != 0 {
+	if _, got := killed.Flushed("t", 0); got != 0 {
 		t.Errorf("after kill -9 the recovery point is %d, want 0", got)
 	}
 }

@@ -28,8 +28,8 @@ func (s *Shortfall) Unwrap() error { return kerr.KafkaStorageError }
 func (d *Dir) Flushed(topic string, partition int32) (start, end int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	tp := topicPartition{topic, partition}
-	return d.checkpointed[logStartFile][tp], d.checkpointed[recoveryPointFile][tp]
+	r := d.slots.get(topicPartition{topic, partition})
+	return r.offsets[logStarts], r.offsets[recoveryPoints]
 }
 
 // Forget removes a log that is not in this directory from the next checkpoint.
@@ -101,7 +101,7 @@ func (l *Log) checkEnd(flushed int64) error {
 			return err
 		}
 		l.dir.mu.Lock()
-		l.dir.setCheckpointed(recoveryPointFile, l.tp, flushed)
+		l.dir.setCheckpointed(recoveryPoints, l.tp, flushed)
 		l.dir.mu.Unlock()
 		if err := l.dir.Checkpoint(); err != nil {
 			return err

@@ -2,12 +2,7 @@ package logstore
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
-	"slices"
-	"strconv"
-	"strings"
-	"unique"
 
 	"blumfeld/logstore/checkpoint"
 	"blumfeld/logstore/vfs"
@@ -57,41 +52,42 @@ func (l *Log) flushedSizes() (sizes segmentSizes, ok bool) {
 func (d *Dir) sizesOf(tp topicPartition) (segmentSizes, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	sizes, ok := d.sizes[tp]
-	return sizes, ok
+	r := d.slots.get(tp)
+	return r.sizes, r.sized
 }
 
 // formatSizes returns the next contents of sizesFile, or nil if the file is not needed or up to date. The caller holds checkpointMu.
-func (d *Dir) formatSizes(logs []*Log) []byte {
+func (d *Dir) formatSizes(logs []openSlot) []byte {
 	if !d.recordSizes.Load() && d.writtenCheckpoints[sizesFile] == nil {
 		return nil
 	}
-	for _, l := range logs {
-		if l.asleep.Load() != nil {
+	for _, r := range logs {
+		if r.open.asleep.Load() != nil {
 			continue // its entry is as old as its summary
 		}
-		sizes, ok := l.flushedSizes()
+		sizes, ok := r.open.flushedSizes()
 		d.mu.Lock()
-		if old, had := d.sizes[l.tp]; (had != ok || old != sizes) && d.logs[l.tp] != nil && d.logs[l.tp].log == l {
+		if r.log == r.open && r.setSizes(sizes, ok) {
 			d.saved[sizesFile] = false
-			if d.sizes[l.tp] = sizes; !ok {
-				delete(d.sizes, l.tp)
-			}
 		}
 		d.mu.Unlock()
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.saved[sizesFile] || len(d.sizes) == 0 && d.writtenCheckpoints[sizesFile] == nil {
+	if d.saved[sizesFile] {
+		return nil
+	}
+	var lines []string
+	for tp, r := range d.slots {
+		if s := r.sizes; r.sized {
+			lines = append(lines, tp.line(s.first, s.last, s.before, s.lastSize))
+		}
+	}
+	if len(lines) == 0 && d.writtenCheckpoints[sizesFile] == nil {
 		return nil
 	}
 	d.saved[sizesFile] = true
-	lines := make([]string, 0, len(d.sizes))
-	for tp, s := range d.sizes {
-		lines = append(lines, fmt.Sprintf("%s %d %d %d %d %d", tp.topic, tp.partition, s.first, s.last, s.before, s.lastSize))
-	}
-	slices.Sort(lines)
-	return checkpoint.Format(lines)
+	return formatLines(lines)
 }
 
 func (d *Dir) loadSizes() error {
@@ -103,35 +99,16 @@ func (d *Dir) loadSizes() error {
 		return err
 	}
 	d.writtenCheckpoints[sizesFile] = digest(p)
-	sizes, err := parseSizes(p)
+	entries, err := parseEntries(p, 4)
 	if err != nil {
 		d.logger.Warn("unreadable checkpoint", "file", d.file(sizesFile), "err", err)
 		return nil
 	}
-	d.sizes, d.saved[sizesFile] = sizes, true
+	for _, e := range entries {
+		d.slots.edit(e.tp).setSizes(segmentSizes{e.numbers[0], e.numbers[1], e.numbers[2], e.numbers[3]}, true)
+	}
+	d.saved[sizesFile] = true
 	return nil
-}
-
-func parseSizes(p []byte) (map[topicPartition]segmentSizes, error) {
-	lines, err := checkpoint.Parse(p)
-	if err != nil {
-		return nil, err
-	}
-	sizes := make(map[topicPartition]segmentSizes, len(lines))
-	for i, line := range lines {
-		f := strings.Fields(string(line))
-		var n [5]int64
-		if len(f) != 1+len(n) {
-			return nil, fmt.Errorf("entry %d: %q is not a topic and five numbers", i, line)
-		}
-		for k := range n {
-			if n[k], err = strconv.ParseInt(f[1+k], 10, 64); err != nil {
-				return nil, fmt.Errorf("entry %d: %w", i, err)
-			}
-		}
-		sizes[topicPartition{unique.Make(f[0]).Value(), int32(n[0])}] = segmentSizes{n[1], n[2], n[3], n[4]}
-	}
-	return sizes, nil
 }
 
 // releaseSizes is called before the files of deleted segments are removed. Afterwards
@@ -157,8 +134,7 @@ func (l *Log) releaseSizes() error {
 func (d *Dir) dropSizes(tp topicPartition) error {
 	d.checkpointMu.Lock()
 	d.mu.Lock()
-	_, had := d.sizes[tp]
-	delete(d.sizes, tp)
+	had := d.slots.edit(tp).setSizes(segmentSizes{}, false)
 	d.saved[sizesFile] = d.saved[sizesFile] && !had
 	d.mu.Unlock()
 	d.sizesUnsaved = d.sizesUnsaved || had

@@ -59,35 +59,34 @@ func (l *Log) wake() error {
 
 // loadSummarized loads the files into a second Log, and takes over the result. Meanwhile others use the offsets and epochs of this one.
 func (l *Log) loadSummarized(s summary) error {
-	loaded := l.dir.newLog(l.path, l.tp, l.topicID, l.cfg.Load())
-	loaded.waking = true
-	loaded.logStart.Store(s.start)
-	loaded.recoveryPoint.Store(s.end)
-	loaded.highWatermark.Store(s.end)
-	err := loaded.load(true, true) // the files are as they were at a clean shutdown, even if a crash has followed
-	if err == nil && (loaded.logStart.Load() != s.start || loaded.logEnd.Load() != s.end || loaded.Size() != s.size()) {
+	second := l.dir.newLog(l.path, l.tp, l.topicID, l.cfg.Load())
+	second.waking = true
+	second.logStart.Store(s.start)
+	second.recoveryPoint.Store(s.end)
+	second.highWatermark.Store(s.end)
+	err := second.load(true, true) // the files are as they were at a clean shutdown, even if a crash has followed
+	if err == nil && (second.logStart.Load() != s.start || second.logEnd.Load() != s.end || second.Size() != s.size()) {
 		err = fmt.Errorf("the log has %d bytes with the offsets %d to %d, and had %d bytes with the offsets %d to %d",
-			loaded.Size(), loaded.logStart.Load(), loaded.logEnd.Load()-1, s.size(), s.start, s.end-1)
+			second.Size(), second.logStart.Load(), second.logEnd.Load()-1, s.size(), s.start, s.end-1)
 	}
-	if err == nil && loaded.changed.Load() {
+	if err == nil && second.changed.Load() {
 		err = l.markChanged()
 	}
 	if err != nil {
-		loaded.closeFiles()
+		second.closeFiles()
 		return err
 	}
-	for _, seg := range *loaded.segments.Load() {
+	for _, seg := range *second.segments.Load() {
 		seg.mu.Lock()
 		seg.log = l
 		seg.mu.Unlock()
 	}
-	l.segments.Store(loaded.segments.Load())
-	l.producers, l.snapshots, l.lastSnapshot, l.unsyncedSnapshots = loaded.producers, loaded.snapshots, loaded.lastSnapshot, loaded.unsyncedSnapshots
-	l.namesDirty.Store(loaded.namesDirty.Load())
-	l.linked, l.idFile = loaded.linked, loaded.idFile
+	l.segments.Store(second.segments.Load())
+	l.loaded = second.loaded
+	l.namesDirty.Store(second.namesDirty.Load())
 	l.firstUndecided.Store(l.producers.FirstUndecided())
 	_, version, _ := l.epochs.Unsaved()
-	if _, _, unsaved := loaded.epochs.Unsaved(); !unsaved && slices.Equal(l.epochs.Entries(), loaded.epochs.Entries()) {
+	if _, _, unsaved := second.epochs.Unsaved(); !unsaved && slices.Equal(l.epochs.Entries(), second.epochs.Entries()) {
 		l.epochs.SetSaved(version)
 	}
 	return nil

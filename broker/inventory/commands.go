@@ -54,7 +54,7 @@ func (v *Inventory) OpenForRebuild(dir *logstore.Dir, f logstore.FoundLog, confi
 	if !ok {
 		return log, "", err
 	}
-	d.entries[replica.Key{Topic: f.TopicID, Partition: f.Partition}] = entry{topic: f.Topic, loss: disks.Loss{Cause: disks.Rebuilt, Detail: short.Reason}}
+	d.entries[replica.Key{Topic: f.TopicID, Partition: f.Partition}] = newEntry(f.Topic, disks.Loss{Cause: disks.Rebuilt, Detail: short.Reason})
 	d.stale = true
 	if err := d.saveEntries(); err != nil {
 		return nil, "", err
@@ -89,8 +89,10 @@ func (v *Inventory) Accept(names []string) (losses map[string]string, err error)
 		for key, e := range entries {
 			folder := logstore.FoundLog{Topic: e.topic, Partition: key.Partition}.Folder()
 			selects := func(name string) bool { return name == e.topic || name == folder }
-			if e.loss.Cause != "" && (len(names) == 0 || slices.ContainsFunc(names, selects)) {
-				e.loss.Accepted, losses[folder] = true, e.loss.Detail
+			if e.loss().Cause != "" && (len(names) == 0 || slices.ContainsFunc(names, selects)) {
+				loss := e.loss()
+				loss.Accepted, losses[folder] = true, loss.Detail
+				e.lost = &loss
 				entries[key], unused = e, slices.DeleteFunc(unused, selects)
 			}
 		}

@@ -48,8 +48,22 @@ type directory struct {
 // entry is a line of logsFile.
 type entry struct {
 	topic    string
-	loss     disks.Loss
-	revision int64 // of the metadata that has placed the log here; not stored
+	lost     *disks.Loss // nil for a whole log, to save memory; never changed in place
+	revision int64       // of the metadata that has placed the log here; not stored
+}
+
+func newEntry(topic string, loss disks.Loss) entry {
+	if loss == (disks.Loss{}) {
+		return entry{topic: topic}
+	}
+	return entry{topic: topic, lost: new(loss)}
+}
+
+func (e entry) loss() disks.Loss {
+	if e.lost == nil {
+		return disks.Loss{}
+	}
+	return *e.lost
 }
 
 func readDirectory(fsys vfs.FS, dir *logstore.Dir) *directory {
@@ -114,7 +128,7 @@ func (d *directory) setStamp(id [16]byte, stamp int64) error {
 
 // setEntries replaces the entries in memory.
 func (d *directory) setEntries(entries map[replica.Key]entry) {
-	d.stale = d.stale || !maps.EqualFunc(d.entries, entries, func(a, b entry) bool { return a.loss == b.loss })
+	d.stale = d.stale || !maps.EqualFunc(d.entries, entries, func(a, b entry) bool { return a.loss() == b.loss() })
 	d.entries = entries
 }
 
@@ -144,7 +158,7 @@ func (d *directory) addEntries(entries map[replica.Key]entry) error {
 	var lines []byte
 	endsLoss := false
 	for _, key := range slices.SortedFunc(maps.Keys(entries), compareKeys) {
-		endsLoss = endsLoss || d.entries[key].loss.Cause != ""
+		endsLoss = endsLoss || d.entries[key].loss().Cause != ""
 		d.entries[key] = entries[key]
 		lines = appendEntry(lines, key, entries[key])
 	}
@@ -177,12 +191,12 @@ func compareKeys(a, b replica.Key) int {
 func appendEntry(dst []byte, key replica.Key, e entry) []byte {
 	dst = fmt.Appendf(dst, "%s %d %s ", metadata.FormatID(key.Topic), key.Partition, e.topic)
 	switch {
-	case e.loss.Cause == "":
+	case e.loss().Cause == "":
 		return append(dst, "log\n"...)
-	case e.loss.Accepted:
-		return fmt.Appendf(dst, "accepted %s %q\n", e.loss.Cause, e.loss.Detail)
+	case e.loss().Accepted:
+		return fmt.Appendf(dst, "accepted %s %q\n", e.loss().Cause, e.loss().Detail)
 	}
-	return fmt.Appendf(dst, "lost %s %q\n", e.loss.Cause, e.loss.Detail)
+	return fmt.Appendf(dst, "lost %s %q\n", e.loss().Cause, e.loss().Detail)
 }
 
 func parseEntry(line string) (key replica.Key, e entry, ok bool) {
@@ -200,6 +214,6 @@ func parseEntry(line string) (key replica.Key, e entry, ok bool) {
 		return key, e, f[3] == "log"
 	}
 	detail, err := strconv.Unquote(f[len(f)-1])
-	e.loss = disks.Loss{Cause: disks.Cause(f[4]), Detail: detail, Accepted: f[3] == "accepted"}
-	return key, e, len(f) == 6 && err == nil && f[4] != "" && (e.loss.Accepted || f[3] == "lost")
+	e.lost = &disks.Loss{Cause: disks.Cause(f[4]), Detail: detail, Accepted: f[3] == "accepted"}
+	return key, e, len(f) == 6 && err == nil && f[4] != "" && (e.loss().Accepted || f[3] == "lost")
 }

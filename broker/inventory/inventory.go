@@ -94,7 +94,7 @@ func (v *Inventory) Opened(image *metadata.Image, logs []*logstore.Log) {
 			key := replica.Key{Topic: l.TopicID(), Partition: l.Partition()}
 			e, known := d.entries[key]
 			// A log that was opened before in this run has moved away and back. Its new folder is not durable yet.
-			if e.loss.Cause != "" || (!known || e.revision > 0) && l.Dir() == d.Dir {
+			if e.loss().Cause != "" || (!known || e.revision > 0) && l.Dir() == d.Dir {
 				added[key] = entry{topic: l.Topic(), revision: image.Revision()}
 			} else if known {
 				e.revision = image.Revision()
@@ -129,7 +129,7 @@ func (v *Inventory) stamp(image *metadata.Image, all bool) (dirs []metadata.Dire
 	for _, d := range v.dirs {
 		maps.DeleteFunc(d.entries, func(key replica.Key, e entry) bool {
 			gone := e.revision <= image.Revision() && !hosts(image, v.o.NodeID, key)
-			d.stale, waiting = d.stale || gone, waiting || !gone && e.loss.Cause != "" && !e.loss.Accepted
+			d.stale, waiting = d.stale || gone, waiting || !gone && e.loss().Cause != "" && !e.loss().Accepted
 			return gone
 		})
 		if d.offline() {
@@ -167,6 +167,6 @@ func hosts(image *metadata.Image, broker int32, key replica.Key) bool {
 	if !ok || int(key.Partition) >= len(t.Partitions) {
 		return false
 	}
-	p := t.Partitions[key.Partition]
+	p := &t.Partitions[key.Partition]
 	return p.Damaged || slices.Contains(p.Replicas, broker)
 }

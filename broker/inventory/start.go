@@ -208,7 +208,7 @@ func (v *Inventory) listReplicas(s *survey) (err error) {
 				}
 			}
 		case verdict.State == disks.Lost && len(logs) == 0:
-			entries[spare][p.Key] = entry{topic: p.topic.Name, loss: verdict.Loss}
+			entries[spare][p.Key] = newEntry(p.topic.Name, verdict.Loss)
 		default:
 			for at, d := range v.dirs {
 				if verdict.State == disks.Whole && !slices.ContainsFunc(logs, func(l disks.Log) bool { return l.Dir == at }) {
@@ -216,7 +216,7 @@ func (v *Inventory) listReplicas(s *survey) (err error) {
 				}
 			}
 			for _, l := range logs {
-				entries[l.Dir][p.Key] = entry{topic: p.topic.Name, loss: verdict.Loss}
+				entries[l.Dir][p.Key] = newEntry(p.topic.Name, verdict.Loss)
 			}
 		}
 	}

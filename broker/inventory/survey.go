@@ -95,7 +95,7 @@ func (s *survey) addTraces(image *metadata.Image, at int, d *directory) {
 		i, hosted := s.index[key]
 		e, listed := d.entries[key]
 		if hosted && (f.TopicID == t.ID || f.TopicID == [16]byte{} && (listed || !d.listed && d.hasFlushed(f))) {
-			s.facts.Replicas[i].Logs = append(s.facts.Replicas[i].Logs, disks.Log{Dir: at, Old: e.loss.Cause == disks.OldCopy})
+			s.facts.Replicas[i].Logs = append(s.facts.Replicas[i].Logs, disks.Log{Dir: at, Old: e.loss().Cause == disks.OldCopy})
 		} else if hosted {
 			taken[i] = true
 		}
@@ -110,8 +110,8 @@ func (s *survey) addTraces(image *metadata.Image, at int, d *directory) {
 	for i, p := range s.replicas {
 		r := &s.facts.Replicas[i]
 		e, listed := d.entries[p.Key]
-		if e.loss.Cause != "" {
-			r.Loss = e.loss
+		if e.loss().Cause != "" {
+			r.Loss = e.loss()
 		}
 		if len(r.Logs) > 0 {
 			continue

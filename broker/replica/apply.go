@@ -67,13 +67,13 @@ func (s *Set) plan(image *metadata.Image, t *metadata.Topic, h *hostedTopic) (wo
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if h == nil {
-		h = &hostedTopic{id: t.ID}
+		h = &hostedTopic{surroundings: s.surroundingsOf(t.Name), id: t.ID}
 		s.topics[t.Name] = h
 	}
-	for n := len(h.partitions); n < len(t.Partitions); n++ {
-		h.partitions = append(h.partitions, nil)
-		h.failed = append(h.failed, nil)
-		h.dirs = append(h.dirs, nil)
+	if more := len(t.Partitions) - len(h.partitions); more > 0 {
+		h.partitions = append(h.partitions, make([]*Partition, more)...)
+		h.failed = append(h.failed, make([]error, more)...)
+		h.dirs = append(h.dirs, make([]*logstore.Dir, more)...)
 	}
 	for n, state := range t.Partitions {
 		if h.partitions[n] == nil && slices.Contains(state.Replicas, s.opts.NodeID) {
@@ -170,14 +170,7 @@ func (s *Set) openOne(o opening) {
 	o.h.failed[o.partition] = err
 	var p *Partition
 	if err == nil {
-		p = newPartition(s.opts.NodeID, o.topic.Name, o.partition, log, o.settings.MinInsyncReplicas)
-		if s.opts.MaxLag > 0 {
-			p.maxLag = s.opts.MaxLag
-		}
-		if s.opts.Now != nil {
-			p.now = s.opts.Now
-		}
-		p.contact, p.traffic, p.changes = s.opts.Contact, &o.h.traffic, &s.changes
+		p = o.h.newPartition(o.partition, log, o.settings.MinInsyncReplicas)
 		o.h.partitions[o.partition] = p
 		s.changes.unsettled.Store(true)
 	}

@@ -29,7 +29,7 @@ func (t *Traffic) Sent(bytes int, records int64) {
 }
 
 // Traffic returns the numbers of the partition's topic.
-func (p *Partition) Traffic() *Traffic { return p.traffic }
+func (p *Partition) Traffic() *Traffic { return &p.traffic }
 
 // Traffic returns the numbers of each topic that has a replica on this broker.
 func (s *Set) Traffic() map[string]*Traffic {

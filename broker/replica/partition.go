@@ -18,9 +18,9 @@ import (
 // Partition is this broker's replica of one partition: its log, its role and, on a leader, the progress of the other
 // replicas. All methods are safe for concurrent use.
 type Partition struct {
-	topic  string
+	*surroundings
 	id     int32
-	nodeID int32
+	minISR int32 // min.insync.replicas, guarded by mu; see metadata.PartitionState.MinInsync for the value that applies
 
 	// The lock `following` is held while a follower changes its log, also while it truncates the log and waits for the disk. A
 	// change of leader first waits for this lock, and only then takes mu. So requests, which need mu, do not wait for the disk.
@@ -31,7 +31,6 @@ type Partition struct {
 	mu      sync.RWMutex
 	state   *metadata.PartitionState // never changed in place; usually a part of the image, because a copy would double the size of a Partition
 	stopped bool
-	minISR  int32 // min.insync.replicas; see metadata.PartitionState.MinInsync for the value that applies
 
 	log atomic.Pointer[logstore.Log] // changes only while mu and hw are held
 
@@ -40,25 +39,43 @@ type Partition struct {
 	replicas  isr.Replicas // the leader's view of all replicas
 	proposing bool         // a proposed ISR waits for its outcome, see ISRDecided
 	settled   atomic.Bool  // ProposeISR has nothing to do until the next append, fetch or change of the metadata
-	maxLag    time.Duration
-	now       func() time.Time
-	contact   *Contact // nil: the cluster has only this broker
-	traffic   *Traffic
-	changes   *Changes
 
 	waiters waitList
 	commits commitQueue
 	backlog backlog
 }
 
+// surroundings is what the partitions of a topic share.
+type surroundings struct {
+	topic   string
+	nodeID  int32
+	unknown *metadata.PartitionState // the state before the first Apply
+	maxLag  time.Duration
+	now     func() time.Time
+	contact *Contact // nil: the cluster has only this broker
+	changes *Changes
+	traffic Traffic
+}
+
 // defaultMaxLag is the default of replica.lag.time.max.ms.
 const defaultMaxLag = 30 * time.Second
 
-func newPartition(nodeID int32, topic string, id int32, log *logstore.Log, minISR int32) *Partition {
-	p := &Partition{
-		topic: topic, id: id, nodeID: nodeID, minISR: minISR, maxLag: defaultMaxLag, now: time.Now, traffic: new(Traffic), changes: new(Changes),
-		state: &metadata.PartitionState{Leader: -1, LeaderEpoch: -1, PartitionEpoch: -1},
+func (s *Set) surroundingsOf(topic string) *surroundings {
+	o := s.opts
+	shared := &surroundings{
+		topic: topic, nodeID: o.NodeID, unknown: &s.unknown, maxLag: defaultMaxLag, now: time.Now, contact: o.Contact, changes: &s.changes,
 	}
+	if o.MaxLag > 0 {
+		shared.maxLag = o.MaxLag
+	}
+	if o.Now != nil {
+		shared.now = o.Now
+	}
+	return shared
+}
+
+func (s *surroundings) newPartition(id int32, log *logstore.Log, minISR int32) *Partition {
+	p := &Partition{surroundings: s, id: id, minISR: minISR, state: s.unknown}
 	p.log.Store(log)
 	return p
 }

@@ -283,3 +283,7 @@ func TestOnlyCurrentFetchesCommit(t *testing.T) {
 		}
 	}
 }
+
+func newPartition(nodeID int32, topic string, id int32, log *logstore.Log, minISR int32) *Partition {
+	return NewSet(SetOptions{NodeID: nodeID}).surroundingsOf(topic).newPartition(id, log, minISR)
+}

@@ -56,6 +56,7 @@ type SetOptions struct {
 type Set struct {
 	opts    SetOptions
 	changes Changes
+	unknown metadata.PartitionState // of all partitions before their first Apply
 
 	// applyMu allows one Apply at a time. It is taken before mu. While Apply opens logs, it holds applyMu, but must not
 	// hold mu.
@@ -92,18 +93,19 @@ type topicPartition struct {
 
 // hostedTopic holds the partitions of one topic.
 type hostedTopic struct {
+	*surroundings
 	id         TopicID
 	topic      *metadata.Topic // the topic as it was last applied
 	partitions []*Partition    // by number; nil if the partition is not on this broker, or its log could not be opened
 	failed     []error         // by number: why the log could not be opened
 	dirs       []*logstore.Dir // by number
-	traffic    Traffic
 }
 
 // NewSet returns an empty set. Apply fills it.
 func NewSet(o SetOptions) *Set {
 	s := &Set{
 		opts:         o,
+		unknown:      metadata.PartitionState{Leader: -1, LeaderEpoch: -1, PartitionEpoch: -1},
 		logDirs:      make(map[topicPartition]*logstore.Dir),
 		partitionsIn: make(map[*logstore.Dir]int),
 		topics:       make(map[string]*hostedTopic),

@@ -28,7 +28,7 @@ type hiddenTopic struct {
 
 type hiddenPartition struct {
 	number int32
-	state  PartitionState
+	state  *PartitionState // a pointer, because the slice grows to thousands
 }
 
 // errDeleted is reported if the key of a partition is deleted, but the topic still exists. The deletion of a topic does not cause this
@@ -260,7 +260,7 @@ func (e *imageEdit) reveal(t *Topic, count int) error {
 			break
 		}
 		missing = errors.Join(missing, e.fill(t, int(p.number)))
-		t.Partitions = append(t.Partitions, p.state)
+		t.Partitions = append(t.Partitions, *p.state)
 	}
 	return errors.Join(missing, e.fill(t, count))
 }
@@ -326,12 +326,9 @@ func (e *imageEdit) partition(ev store.Event) error {
 		at, found = slices.BinarySearchFunc(h.partitions, n, func(p hiddenPartition, n int32) int { return int(p.number - n) })
 	}
 	if found {
-		h.partitions[at].state = state
+		h.partitions[at].state = new(state)
 	} else {
-		if n := len(h.partitions); n == cap(h.partitions) {
-			h.partitions = slices.Grow(h.partitions, n) // append grows a long slice in small steps
-		}
-		h.partitions = slices.Insert(h.partitions, at, hiddenPartition{n, state})
+		h.partitions = slices.Insert(h.partitions, at, hiddenPartition{n, new(state)})
 	}
 	return nil
 }

@@ -67,10 +67,15 @@ type Replicas struct {
 	isr       []int32 // committed
 	followers []follower
 
-	proposed   []int32 // nil if there is no proposal
+	proposed []int32  // nil if there is no proposal
+	last     *attempt // nil before the first proposal
+}
+
+// attempt is the last time that a proposal was sent.
+type attempt struct {
+	at         time.Time
 	epochs     []int64 // see ProposedEpochs
-	proposedAt time.Time
-	unanswered bool // the proposal has no answer and must be repeated
+	unanswered bool    // the proposal has no answer and must be repeated
 }
 
 type follower struct {
@@ -295,23 +300,29 @@ func (r *Replicas) Propose(now time.Time, leaderEnd, highWatermark int64) (isr [
 			f.joining = false
 		}
 	}
-	if r.proposed != nil && !r.unanswered || now.Sub(r.proposedAt) < retryAfter {
+	if r.last != nil && (r.proposed != nil && !r.last.unanswered || now.Sub(r.last.at) < retryAfter) {
 		return nil, false
 	}
+	epochs := r.ProposedEpochs()
 	if r.proposed == nil {
 		if r.proposed = r.want(now, leaderEnd, highWatermark); r.proposed == nil {
 			return nil, false
 		}
-		r.epochs = r.joinersEpochs()
+		epochs = r.joinersEpochs()
 	}
-	r.proposedAt, r.unanswered = now, false
+	r.last = &attempt{at: now, epochs: epochs}
 	return slices.Clone(r.proposed), true
 }
 
 // ProposedEpochs returns the broker epoch of each member of the proposed ISR that is not in the committed ISR. For the
 // other members it returns -1. If a broker has registered again since its last fetch, it may have lost records. So the
 // controller refuses the proposal if a joining broker no longer has the proposed epoch (KIP-903).
-func (r *Replicas) ProposedEpochs() []int64 { return slices.Clone(r.epochs) }
+func (r *Replicas) ProposedEpochs() []int64 {
+	if r.last == nil {
+		return nil
+	}
+	return slices.Clone(r.last.epochs)
+}
 
 func (r *Replicas) joinersEpochs() []int64 {
 	epochs := make([]int64, len(r.proposed))
@@ -370,8 +381,9 @@ func (r *Replicas) Committed(replicas, isr []int32) {
 	}
 	r.followers = followers
 	r.isr = slices.Clone(isr)
-	r.proposed, r.unanswered = nil, false
-	r.proposedAt = time.Time{} // the next proposal is possible immediately
+	if r.proposed = nil; r.last != nil {
+		r.last.at = time.Time{} // the next proposal is possible immediately
+	}
 }
 
 // Refused notes that the controller will never commit the proposal, because a member of the new ISR is fenced or has
@@ -382,12 +394,16 @@ func (r *Replicas) Refused() {
 			f.joining = false
 		}
 	}
-	r.proposed, r.unanswered = nil, false
+	r.proposed = nil
 }
 
 // Unanswered notes that the outcome of the proposal is unknown. The old and the new ISR count until the caller
 // calls Committed or Refused. Until then, Propose repeats the proposal.
-func (r *Replicas) Unanswered() { r.unanswered = r.proposed != nil }
+func (r *Replicas) Unanswered() {
+	if r.proposed != nil {
+		r.last.unanswered = true
+	}
+}
 
 // Lags reports how many records each follower lacks, and how long ago it had all. A follower that has not fetched in this leader epoch lacks
 // at least the records from epochStart on.
