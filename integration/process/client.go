@@ -3,13 +3,17 @@ package process
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"io"
 	"net"
 	"os"
+	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
 // ClientOptions returns the options of a client for brokers that the test can kill at any moment. The client quickly
@@ -20,6 +24,20 @@ func ClientOptions(addrs ...string) []kgo.Opt {
 		kgo.SeedBrokers(addrs...), kgo.Dialer(DialKilled), kgo.MetadataMinAge(soon),
 		kgo.RetryBackoffFn(func(int) time.Duration { return soon }), kgo.UnknownTopicRetries(-1),
 	}
+}
+
+// AdminLogin returns the further options of a client for a node that has started with --secure. They fit all nodes of its cluster.
+func (o Options) AdminLogin() ([]kgo.Opt, error) {
+	authority, err := os.ReadFile(filepath.Join(o.Dir, "client", "ca.pem"))
+	if err != nil {
+		return nil, err
+	}
+	settings := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost"}
+	settings.RootCAs.AppendCertsFromPEM(authority)
+	properties, err := os.ReadFile(filepath.Join(o.Dir, "client", "librdkafka.properties"))
+	_, rest, _ := strings.Cut(string(properties), "\nsasl.password=")
+	password, _, _ := strings.Cut(rest, "\n")
+	return []kgo.Opt{kgo.Dialer(DialKilledTLS(settings)), kgo.SASL(scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism())}, err
 }
 
 // DialKilled connects to a broker that may be killed at any moment. If a connection ends before the first response, kgo

@@ -38,14 +38,3 @@ func Claim(port int) error {
 	}
 	return err
 }
-
-func freePorts(n int) ([]int, error) {
-	ports := make([]int, n)
-	for i := range ports {
-		var err error
-		if ports[i], err = FreePort(); err != nil {
-			return nil, err
-		}
-	}
-	return ports, nil
-}

@@ -10,7 +10,9 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -26,7 +28,12 @@ type Options struct {
 	Port   int
 	Args   []string    // further arguments, such as --override key=value
 	TLS    *tls.Config // for Start, if the listener at Port has TLS
+
+	Join      string // address for --join, or ""
+	TokenFile string // for Join
 }
+
+func (o Options) secure() bool { return slices.Contains(o.Args, "--secure") }
 
 // Addr returns the broker's address as host:port.
 func (o Options) Addr() string {
@@ -34,9 +41,13 @@ func (o Options) Addr() string {
 }
 
 func (o Options) command() *exec.Cmd {
-	args := []string{
-		"--override", "listeners=PLAINTEXT://" + o.Addr(),
-		"--override", "log.dirs=" + o.Dir,
+	protocol := "PLAINTEXT"
+	if o.secure() {
+		protocol = "SASL_SSL"
+	}
+	args := Overrides("listeners="+protocol+"://"+o.Addr(), "log.dirs="+o.Dir)
+	if o.Join != "" {
+		args = append(args, "--join", o.Join, "--token-file", o.TokenFile)
 	}
 	return exec.Command(o.Binary, append(args, o.Args...)...)
 }
@@ -81,12 +92,31 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 		case <-starting.Done():
 		}
 	}()
+	if o.TLS == nil && o.secure() {
+		o.TLS = &tls.Config{InsecureSkipVerify: true} // the authority may not exist yet, and ApiVersions has no secret
+	}
 	if err := await(starting, b.addr, o.TLS); err != nil {
 		_ = b.Kill() // err is the more helpful error
 		return nil, fmt.Errorf("broker on %s (%s): %w\n%s%s", b.addr, b.cmd.ProcessState, err, b.stdout, b.stderr)
 	}
 	b.ready = time.Since(began)
 	return b, nil
+}
+
+func (b *Broker) awaitReady(ctx context.Context) error {
+	for !strings.HasPrefix(b.Stdout(), "Blumfeld ") {
+		select {
+		case <-b.exited:
+			if b.Stdout() != "" { // it was ready during the last pause
+				return nil
+			}
+			return fmt.Errorf("broker on %s (%s): %w\n%s", b.addr, b.cmd.ProcessState, errEnded, b.stderr)
+		case <-ctx.Done():
+			return fmt.Errorf("broker on %s is not ready: %w\n%s", b.addr, ctx.Err(), b.stderr)
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+	return nil
 }
 
 var errEnded = errors.New("the process ended before it was ready")
