@@ -21,7 +21,7 @@ var allowed = map[string][]string{
 	"":                         {"cli"},
 	"cli":                      {"broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/version", "logstore/vfs", "security/jaas"}, // cli opens the store for the broker. A temporary broker never syncs its files
 	"cli/container":            {"broker/config", "broker/kafkadir", "security/jaas", "security/sasl"},                                                                                                                                                                                                                                                                                       // kafkadir reads the node id of existing data
-	"broker":                   {"broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota"},
+	"broker":                   {"broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/wire", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota"},
 	"compat/security":          {"compat/broker", "compat/kafka", "compat/report", "integration/process"},
 	"cli/secure":               {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "logstore/vfs", "security/certs", "security/jaas", "security/sasl"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
 	"cli/access":               {"admin", "cli/call", "cli/terminal", "security/acl"},
@@ -31,22 +31,22 @@ var allowed = map[string][]string{
 	"security/login":           {"security/jaas", "security/oauth", "security/sasl"},
 	"broker/cluster":           {"broker/api", "broker/balance", "broker/cluster/member", "broker/cluster/seats", "broker/config", "broker/door", "broker/join", "broker/logdirs", "broker/network", "broker/peer", "broker/replica", "broker/server", "broker/settings", "broker/web", "controller", "controller/liveness", "controller/metadata", "controller/store", "logstore", "security/acl", "security/certs"}, // cluster owns the controller listener, so it uses server
 	"broker/cluster/seats":     {},
-	"broker/join":              {"broker/config", "broker/network", "controller", "controller/metadata", "logstore/vfs", "security/certs"}, // join admits nodes through the controller
-	"broker/cluster/member":    {"broker/inventory", "broker/replica", "controller", "controller/liveness", "controller/metadata"},         // member has no clock and no connection, so that the simulation can run it
+	"broker/join":              {"broker/config", "broker/network", "controller", "controller/metadata", "internal/wire", "logstore/vfs", "security/certs"}, // join admits nodes through the controller
+	"broker/cluster/member":    {"broker/inventory", "broker/replica", "controller", "controller/liveness", "controller/metadata"},                          // member has no clock and no connection, so that the simulation can run it
 	"broker/coordinators":      {"broker/api", "broker/config", "broker/markers", "broker/offsetlog", "broker/peer", "broker/replica", "broker/settings", "broker/share/service", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "protocol/batch"},
 	"broker/health":            {"broker/config", "broker/peer"},
 	"broker/logdirs":           {"broker/config", "broker/inventory", "broker/kafkadir", "broker/replica", "broker/settings", "controller", "controller/metadata", "controller/store", "logstore", "logstore/vfs"},
-	"broker/metrics":           {"broker/door", "broker/peer", "broker/replica", "broker/server", "broker/share", "broker/share/leader", "broker/share/router", "controller", "controller/group", "controller/metadata", "controller/txn", "internal/version", "logstore"},                                                                                     // metrics only reads the numbers of these parts
+	"broker/metrics":           {"broker/door", "broker/peer", "broker/replica", "broker/server", "broker/share", "broker/share/leader", "broker/share/router", "controller", "controller/group", "controller/metadata", "controller/txn", "internal/version", "internal/wire", "logstore"},                                                                    // metrics only reads the numbers of these parts
 	"broker/repair":            {"broker/api", "broker/config", "broker/kafkadir", "broker/logdirs", "broker/network", "broker/replica", "broker/settings", "broker/share", "broker/share/state", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "logstore", "logstore/vfs", "protocol/batch", "security/acl"}, // api has the specifications of the internal topics
-	"broker/server":            {"broker/api", "broker/config", "broker/door", "broker/network", "broker/replica", "broker/trace", "broker/web", "controller/metadata", "protocol", "security/acl", "security/quota", "security/sasl"},
+	"broker/server":            {"broker/api", "broker/config", "broker/door", "broker/network", "broker/replica", "broker/trace", "broker/web", "controller/metadata", "internal/private", "internal/wire", "protocol", "security/acl", "security/quota", "security/sasl"},
 	"broker/settings":          {"broker/api", "broker/config", "broker/fetcher", "broker/inventory", "broker/replica", "broker/share/deadletter", "broker/share/leader", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "logstore", "logstore/vfs", "protocol/batch"}, // settings returns the options of other packages; api has the rules of dynamic configurations
 	"broker/share/service":     {"broker/api", "broker/config", "broker/peer", "broker/replica", "broker/settings", "broker/share", "broker/share/coordinator", "broker/share/deadletter", "broker/share/leader", "broker/share/router", "controller", "controller/group", "controller/metadata", "protocol/batch"},
-	"broker/trace":             {"broker/api", "broker/config", "protocol", "protocol/batch"}, // config says which values are secret
+	"broker/trace":             {"broker/api", "broker/config", "internal/private", "internal/wire", "protocol", "protocol/batch"}, // config says which values are secret
 	"integration/rawclient":    {"broker/network", "protocol/batch"},
 	"internal/background":      {},
 	"internal/histogram":       {},
 	"internal/version":         {},
-	"broker/api":               {"broker/config", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/version", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
+	"broker/api":               {"broker/config", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/private", "internal/version", "internal/wire", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
 	"broker/replica":           {"broker/replica/follow", "broker/replica/isr", "controller/metadata", "logstore", "protocol/batch"},
 	"broker/offsetlog":         {"broker/replica", "controller/group", "controller/metadata", "logstore", "protocol/batch"},                        // offsetlog stores the committed offsets of groups in partitions
 	"broker/markers":           {"broker/peer", "broker/replica", "controller/group", "controller/metadata", "controller/store", "controller/txn"}, // markers writes the end of a transaction to partitions and groups
@@ -61,7 +61,7 @@ var allowed = map[string][]string{
 	"broker/share/router":      {"broker/share", "broker/share/coordinator", "broker/share/state"},                                                                                                                  // router finds the coordinator that stores the state of a share partition. If this coordinator runs in the same broker, router calls it without the network
 	"broker/share/coordinator": {"broker/replica", "broker/share", "broker/share/state", "controller/metadata", "controller/shard", "logstore", "protocol/batch"},                                                   // coordinator stores the states of share partitions in the topic __share_group_state; shard has the loop that all coordinators use
 	"broker/throttle":          {},                                                                                                                                                                                  // throttle owns the limits for the copying of replicas; leaders and followers both need them
-	"broker/peer":              {"broker/network", "controller/metadata", "protocol", "security/certs"},                                                                                                             // peer owns the connections to other nodes, whose addresses are in the metadata
+	"broker/peer":              {"broker/network", "controller/metadata", "internal/private", "internal/wire", "protocol", "security/certs"},                                                                        // peer owns the connections to other nodes, whose addresses are in the metadata
 	"broker/console":           {"admin", "admin/jsonl", "broker/console/internals", "broker/peer", "broker/search", "broker/trace", "protocol/batch", "schema", "schema/codec", "schema/registry", "security/acl"}, // console shows a cluster in a browser. It is a Kafka client: it asks through admin, dials through peer, and reads record batches. Only its search reads the log of the broker, and its schemas are those of the broker's registry
 	"broker/web":               {"security/acl", "security/sasl"},                                                                                                                                                   // web answers HTTP requests; the package broker gives it the state of the node
 	// leader gives the records of logs to the members of share groups. sharetest has a store in memory for the tests of other packages.
@@ -79,7 +79,7 @@ var allowed = map[string][]string{
 	// schema decodes the values of producers that use a schema registry.
 	"schema":                   {"schema/avro", "schema/codec", "schema/jsonschema", "schema/protobuf"},
 	"schema/registry":          {"schema"},
-	"broker/registry":          {"broker/config", "broker/peer", "broker/registry/journal", "broker/registry/rest", "broker/registry/validate", "broker/replica", "controller", "controller/metadata", "controller/store", "protocol", "protocol/batch", "schema", "schema/registry", "security/acl"},
+	"broker/registry":          {"broker/config", "broker/peer", "broker/registry/journal", "broker/registry/rest", "broker/registry/validate", "broker/replica", "controller", "controller/metadata", "controller/store", "internal/private", "internal/wire", "protocol", "protocol/batch", "schema", "schema/registry", "security/acl"},
 	"broker/registry/journal":  {"broker/replica", "controller", "controller/metadata", "logstore", "protocol/batch"},
 	"broker/registry/validate": {"broker/config", "protocol/batch", "schema", "schema/codec"},
 	"broker/registry/rest":     {"schema/registry"},
@@ -107,10 +107,10 @@ var allowed = map[string][]string{
 	"cli/records":       {"admin", "admin/jsonl", "cli/call", "cli/schemas", "cli/terminal"},
 	"cli/kafkatools":    {"admin", "cli/call", "cli/records", "cli/terminal", "internal/version"}, // Kafka's console tools are other flags for produce and consume
 
-	"controller":                 {"controller/liveness", "controller/metadata", "controller/store", "security/acl", "security/quota", "security/sasl", "security/token"}, // controller creates topics, elects leaders and changes configurations
-	"controller/metadata":        {"controller/store", "security/acl", "security/quota", "security/sasl", "security/token"},                                               // metadata owns the metadata in memory, and its keys and values in the store
-	"controller/store":           {},                                                                                                                                      // store owns the Store interface and a store in memory
-	"controller/store/storetest": {"controller/store"},                                                                                                                    // storetest owns the tests that every Store passes
+	"controller":                 {"controller/liveness", "controller/metadata", "controller/store", "internal/wire", "security/acl", "security/quota", "security/sasl", "security/token"}, // controller creates topics, elects leaders and changes configurations
+	"controller/metadata":        {"controller/store", "security/acl", "security/quota", "security/sasl", "security/token"},                                                                // metadata owns the metadata in memory, and its keys and values in the store
+	"controller/store":           {},                                                                                                                                                       // store owns the Store interface and a store in memory
+	"controller/store/storetest": {"controller/store"},                                                                                                                                     // storetest owns the tests that every Store passes
 	"controller/etcd":            {"controller/etcd/kv", "controller/store"},
 	"controller/etcd/kv":         {"controller/store"},                       // kv owns the requests for etcd that all stores in the cluster send
 	"controller/etcd/remote":     {"controller/etcd/kv", "controller/store"}, // remote owns the connections to the voters, for nodes that are not voters; only voters store the metadata
@@ -124,9 +124,13 @@ var allowed = map[string][]string{
 	"controller/group/membership": {},
 	// grouptest owns the common code in the tests of classic, consumer, streams and share.
 	"controller/group/grouptest": {"controller/group/membership", "integration/script"},
-	"controller/liveness":        {},                   // liveness decides which brokers are alive; it uses no clock and no network
+	"controller/liveness":        {"internal/wire"},    // liveness decides which brokers are alive; it uses no clock and no network
 	"controller/shard":           {"controller/store"}, // shard owns the common code of the coordinators for groups and transactions
 	"controller/txn":             {"controller/shard", "controller/store"},
+
+	// private owns the calls between nodes that Kafka's protocol lacks. wire lists the tags that Blumfeld adds to this protocol.
+	"internal/private": {"internal/wire", "protocol", "security/acl"},
+	"internal/wire":    {},
 
 	// security has the rules and formats that brokers and commands share. Its packages know neither.
 	"security/acl":       {},
@@ -143,7 +147,7 @@ var allowed = map[string][]string{
 	"logstore/producer":   {"protocol/batch"},                 // producer derives its state from batches; it uses no files
 	"logstore/compact":    {"protocol/batch"},                 // compact owns the rules of compaction; it uses no files
 	"logstore/vfs":        {},
-	"protocol":            {},
+	"protocol":            {"internal/wire"},
 	"protocol/batch":      {},
 	"protocol/layoutgen":  {}, // layoutgen runs in go generate
 
