@@ -34,7 +34,7 @@ func (n *node) addRegistry(deps *api.Deps, brokers *peer.Brokers) *registry.Serv
 		},
 	})
 	n.parts.push(s.Close)
-	deps.Schemas = s
+	deps.Schemas, deps.Operations = s, s.Operations()
 	return s
 }
 

@@ -12,12 +12,13 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/wire"
 )
 
 // This file has the writes of the moves that a cluster makes by itself. Only the active controller makes them, and only with Format4.
 
-// SizesTag is the tagged field that marks a DescribeLogDirs request as the active controller's. Kafka's own tags count up from 0.
-const SizesTag = 10001
+// SizesTag is the tagged field that marks a DescribeLogDirs request as the active controller's.
+const SizesTag = wire.SizesTag
 
 // checkDrain refuses a new list of draining brokers while the format allows no moves: the drain would never end.
 func checkDrain(img *metadata.Image, current, next map[string]string) error {

@@ -5,14 +5,13 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/internal/wire"
 )
 
 // The console of a broker asks other brokers for its visitor, whose credentials it does not have. So it connects as a node, and names the visitor
 // in a tagged field of ApiVersions. An older broker skips this field, and would serve the connection with the rights of the node. So the
 // response must have the same tag.
-
-// visitorTag is far above the tags of Kafka, which counts from 0.
-const visitorTag = 0xB1F0
 
 // Visitor is the user for whom a connection speaks.
 type Visitor struct {
@@ -24,13 +23,13 @@ type Visitor struct {
 // NameIn adds the visitor to a request of version 3 or later.
 func (v Visitor) NameIn(in *kmsg.ApiVersionsRequest) {
 	field, _ := json.Marshal(v) // strings cannot fail
-	in.UnknownTags.Set(visitorTag, field)
+	in.UnknownTags.Set(wire.VisitorTag, field)
 }
 
 // VisitorIn returns the visitor that a request names, or nil.
 func VisitorIn(in *kmsg.ApiVersionsRequest) (*Visitor, error) {
 	const maxField = 8 << 10
-	field, ok := taggedField(&in.UnknownTags, visitorTag)
+	field, ok := wire.Field(&in.UnknownTags, wire.VisitorTag)
 	if !ok {
 		return nil, nil
 	}
@@ -42,19 +41,10 @@ func VisitorIn(in *kmsg.ApiVersionsRequest) (*Visitor, error) {
 }
 
 // ConfirmVisitor adds to a response that the connection now has the rights of the visitor.
-func ConfirmVisitor(out *kmsg.ApiVersionsResponse) { out.UnknownTags.Set(visitorTag, []byte{1}) }
+func ConfirmVisitor(out *kmsg.ApiVersionsResponse) { out.UnknownTags.Set(wire.VisitorTag, []byte{1}) }
 
 // ConfirmsVisitor reports whether the broker has called ConfirmVisitor.
 func ConfirmsVisitor(out *kmsg.ApiVersionsResponse) bool {
-	_, ok := taggedField(&out.UnknownTags, visitorTag)
+	_, ok := wire.Field(&out.UnknownTags, wire.VisitorTag)
 	return ok && out.ErrorCode == 0
-}
-
-func taggedField(tags *kmsg.Tags, wanted uint32) (field []byte, found bool) {
-	tags.Each(func(tag uint32, value []byte) {
-		if tag == wanted {
-			field, found = value, true
-		}
-	})
-	return field, found
 }

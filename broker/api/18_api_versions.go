@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller"
+	"blumfeld/internal/private"
 	"blumfeld/protocol"
 )
 
@@ -32,7 +33,11 @@ func apiVersions(_ context.Context, d *Deps, r *Request) Reply {
 		return answer(out)
 	}
 	if message, ok := protocol.RegistryMessage(&in.UnknownTags); ok {
-		return answerRegistry(d, r, message, out)
+		return answerCall(d, r, message, private.ParseOldForm, func(result []byte, refusal error) kmsg.Response {
+			out.ErrorCode = code(refusal)
+			protocol.SetRegistryMessage(&out.UnknownTags, result)
+			return out
+		})
 	}
 	if r.proxy != nil {
 		protocol.ConfirmVisitor(out)

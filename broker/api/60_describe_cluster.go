@@ -8,7 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/private"
 	"blumfeld/internal/version"
+	"blumfeld/internal/wire"
 	"blumfeld/protocol"
 )
 
@@ -16,7 +18,7 @@ import (
 // (fenced brokers, version 2). A listener for clients describes the brokers, and the controller listener describes the controllers.
 // A request for the wrong endpoint type gets MISMATCHED_ENDPOINT_TYPE.
 //
-// Deviation: on request, a tagged field has the version of this broker.
+// Deviation: on request, a tagged field has the version of this broker. Another one carries the calls of operations.go.
 
 // Endpoint types.
 const (
@@ -27,6 +29,13 @@ const (
 func describeCluster(_ context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.DescribeClusterRequest)
 	out := in.ResponseKind().(*kmsg.DescribeClusterResponse)
+	if field, ok := wire.Field(&in.UnknownTags, wire.CallTag); ok {
+		return answerCall(d, r, field, private.Parse, func(result []byte, refusal error) kmsg.Response {
+			out.ErrorCode, out.ErrorMessage = code(refusal), message(refusal)
+			out.UnknownTags.Set(wire.CallTag, result)
+			return out
+		})
+	}
 	protocol.TellRelease(in, out, version.Number)
 	out.EndpointType = brokerEndpoint
 	if d.ControllerListener != "" && r.Listener == d.ControllerListener {

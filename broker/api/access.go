@@ -71,6 +71,9 @@ func (a *Access) Check(op acl.Operation, r acl.Resource) error {
 	if decision.Allowed {
 		return nil
 	}
+	if a.sender != nil && !a.sender.May(op, r) {
+		return a.sender.Check(op, r) // the log must name who lacks the right
+	}
 	a.d.Audit.denied(a.client, op, r, decision)
 	switch r.Type {
 	case acl.TopicType:

@@ -17,6 +17,7 @@ import (
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
+	"blumfeld/internal/private"
 	"blumfeld/protocol"
 	"blumfeld/security/acl"
 	"blumfeld/security/quota"
@@ -59,6 +60,8 @@ type Deps struct {
 	Txns         *txn.Coordinator
 	Shares       *leader.Leader // the share partitions that this broker leads
 	Schemas      Schemas        // nil on a node that is only a controller
+	// Operations has the handlers that this node has for the table in operations.go.
+	Operations map[private.Op]private.Handler
 	// AskTxnCoordinator sends a request to the transaction coordinator on another broker. It is nil on a single node.
 	AskTxnCoordinator func(ctx context.Context, broker int32, in *kmsg.AddPartitionsToTxnRequest) (*kmsg.AddPartitionsToTxnResponse, error)
 	Markers           Markers

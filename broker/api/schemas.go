@@ -1,47 +1,23 @@
 package api
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/config"
 	"blumfeld/broker/replica"
 	"blumfeld/controller/metadata"
-	"blumfeld/protocol"
 	"blumfeld/protocol/batch"
-	"blumfeld/security/acl"
 )
 
 // Schemas is the schema registry of a broker.
 type Schemas interface {
-	// Answer answers a message from the registry of another broker.
+	// Deprecated: the calls of other brokers go to Deps.Operations.
 	Answer(ctx context.Context, message []byte) []byte
 	// Checker returns the check for the batches of one Produce request. It can wait, so the caller must hold no lock.
 	Checker(ctx context.Context) func(p *replica.Partition, key, value config.Validation, b batch.Batch) error
-}
-
-// answerRegistry answers an ApiVersions request with a message for the schema registry. Such a message can change every subject, so its
-// sender needs the rights of a follower.
-func answerRegistry(d *Deps, r *Request, message []byte, out *kmsg.ApiVersionsResponse) Reply {
-	loggedIn := r.SASL == nil || r.SASL.Login() != nil // the door answers ApiVersions before the login
-	if d.Schemas == nil || d.alone() || !loggedIn || r.proxy != nil || r.Listener != d.InterBrokerListener {
-		out.ErrorCode = kerr.ClusterAuthorizationFailed.Code
-		return answer(out)
-	}
-	access := d.AccessOf(r.Identity, r.ClientHost)
-	if err := access.Check(acl.ClusterAction, acl.Cluster()); err != nil {
-		out.ErrorCode = code(err)
-		return answer(out)
-	}
-	message = bytes.Clone(message)
-	return Reply{Wait: func(ctx context.Context) Reply {
-		protocol.SetRegistryMessage(&out.UnknownTags, d.Schemas.Answer(ctx, message))
-		return answer(out)
-	}}
 }
 
 // schemaCheck validates the batches of a Produce request, if their topics ask for it.

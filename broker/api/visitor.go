@@ -1,16 +1,16 @@
 package api
 
 import (
-	"errors"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/protocol"
 	"blumfeld/security/acl"
 )
 
-// Proxy is a connection that speaks for a visitor of another broker's console; see protocol.Visitor. It may do only what both the visitor and
+// Proxy is a connection or a call that speaks for a visitor of another broker; see protocol.Visitor. It may do only what both the visitor and
 // the sender may do, so nobody gains a right by naming somebody else.
 type Proxy struct {
 	visitor protocol.Visitor
@@ -28,15 +28,23 @@ func (d *Deps) ProxyFor(r *Request) (*Proxy, error) {
 	if v == nil {
 		return nil, err
 	}
+	return d.newProxy(r, *v)
+}
+
+// newProxy lets the sender of a request speak for a visitor.
+func (d *Deps) newProxy(r *Request, v protocol.Visitor) (*Proxy, error) {
+	if v.Principal == "" || v.Host == "" || len(v.Principal)+len(v.Host) > 8<<10 { // both can get into the log
+		return nil, fmt.Errorf("the visitor is malformed: %w", kerr.InvalidRequest)
+	}
 	// Otherwise a client could choose a listener that serves more than its own.
-	if r.Listener != d.InterBrokerListener || v.Listener == d.ControllerListener {
-		return nil, errors.New("only the listener between brokers speaks for visitors, and only for those of a broker")
+	if r.Listener != d.InterBrokerListener || v.Listener == d.ControllerListener || r.proxy != nil {
+		return nil, fmt.Errorf("only the listener between brokers speaks for visitors, and only for those of a broker: %w", kerr.ClusterAuthorizationFailed)
 	}
 	access := d.AccessOf(r.Identity, r.ClientHost)
 	if err := access.Check(acl.ClusterAction, acl.Cluster()); err != nil {
 		return nil, fmt.Errorf("%s may not speak for a visitor: %w", r.Principal, err)
 	}
-	return &Proxy{*v, r.Identity, r.ClientHost}, nil
+	return &Proxy{v, r.Identity, r.ClientHost}, nil
 }
 
 // Apply makes a request the visitor's. An error ends the connection.
@@ -47,8 +55,12 @@ func (p *Proxy) Apply(r *Request) error {
 		// Their handlers look at the principal itself, so the rights of the sender would not limit them. The console needs none.
 		return fmt.Errorf("%s is not possible for a visitor", key.Name())
 	}
-	r.Identity, r.ClientHost, r.Listener = Identity{Principal: p.visitor.Principal, proxy: p}, p.visitor.Host, p.visitor.Listener
+	p.adopt(r)
 	return nil
+}
+
+func (p *Proxy) adopt(r *Request) {
+	r.Identity, r.ClientHost, r.Listener = Identity{Principal: p.visitor.Principal, proxy: p}, p.visitor.Host, p.visitor.Listener
 }
 
 // senderOf returns the rights of the sender who speaks for a visitor, or nil for a client that speaks for itself.

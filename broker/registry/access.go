@@ -19,21 +19,21 @@ type Rights interface {
 	MaySome(acl.Operation) bool
 }
 
-// visitorOf returns the client of a request, which another broker can have forwarded.
-func (s *Service) visitorOf(r *http.Request) (protocol.Visitor, error) {
+// rightsOf returns the rights of a request, which another broker can have forwarded.
+func (s *Service) rightsOf(r *http.Request) (Rights, error) {
 	if f, ok := r.Context().Value(forwardedKey{}).(*forwarded); ok {
-		return f.Visitor, nil
+		return f.rights, nil
 	}
-	return s.o.VisitorOf(r.Context())
+	v, err := s.o.VisitorOf(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	return s.o.RightsOf(v), nil
 }
 
 func (s *Service) access(r *http.Request) rest.Access {
-	v, err := s.visitorOf(r)
-	if err != nil {
-		return func(rest.Action, string) bool { return false }
-	}
-	rights := s.o.RightsOf(v)
-	return func(action rest.Action, subject string) bool { return allows(rights, action, subject) }
+	rights, err := s.rightsOf(r)
+	return func(action rest.Action, subject string) bool { return err == nil && allows(rights, action, subject) }
 }
 
 // Shows reports whether a client may read a subject.

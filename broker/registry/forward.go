@@ -9,14 +9,14 @@ import (
 	"blumfeld/broker/peer"
 	"blumfeld/broker/registry/journal"
 	"blumfeld/broker/registry/rest"
-	"blumfeld/protocol"
+	"blumfeld/internal/private"
 )
 
 // forwarded is a write for the leader, which checks the rights of the visitor again.
 type forwarded struct {
 	Method, URI string
-	Visitor     protocol.Visitor
 
+	rights      Rights
 	misdirected bool // this broker does not lead either
 }
 
@@ -28,7 +28,7 @@ func (s *Service) Forward(r *http.Request, body []byte) (status int, response []
 		f.misdirected = true
 		return 0, nil, rest.ErrNotLeader
 	}
-	visitor, err := s.visitorOf(r)
+	visitor, err := s.o.VisitorOf(r.Context())
 	if err != nil {
 		return 0, nil, err
 	}
@@ -38,14 +38,16 @@ func (s *Service) Forward(r *http.Request, body []byte) (status int, response []
 		if err := s.copy.CatchUp(ctx, requestTimeout); err != nil { // it also shows that the leader is alive
 			return err
 		}
-		f := &forwarded{Method: r.Method, URI: r.URL.RequestURI(), Visitor: visitor}
+		f := &forwarded{Method: r.Method, URI: r.URL.RequestURI(), rights: s.o.RightsOf(visitor)}
 		_, at := s.copy.Newest()
 		if !at.Term.Exists() || at.Term.Leader == s.o.NodeID {
 			status, response, err = s.serveForwarded(ctx, f, body)
 			return err
 		}
+		call := private.New(private.WriteSchemas, 0, f, body)
+		call.For = &visitor
 		var a answer
-		a, response, err = s.ask(ctx, at.Term.Leader, peer.SchemaWriteLane, question{Write: f}, body)
+		a, response, err = s.ask(ctx, at.Term.Leader, peer.SchemaWriteLane, call)
 		if _, unchanged := err.(again); err != nil && !unchanged {
 			return fmt.Errorf("%w: %v", journal.ErrUnknown, err)
 		}

@@ -1,95 +1,78 @@
 package registry
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/peer"
 	"blumfeld/broker/registry/journal"
-	"blumfeld/protocol"
+	"blumfeld/internal/private"
 )
 
-// A message between the registries of two brokers is a line of JSON, followed by raw bytes.
-
-// question has one of its fields. The bytes are the body of the forwarded request.
-type question struct {
-	Read  *journal.Request `json:",omitempty"`
-	Write *forwarded       `json:",omitempty"`
-}
-
-// answer is followed by the batches of the page, or by the body of the response.
+// answer is the result of both operations. Its data are the batches of the page, or the body of the response.
 type answer struct {
-	Error  string `json:",omitempty"` // nothing was written
 	Page   journal.Page
 	Status int
 }
 
-func encode(head any, raw []byte) []byte {
-	line, _ := json.Marshal(head) // these types cannot fail
-	return append(append(line, '\n'), raw...)
+// Operations returns the handlers for the calls of other brokers.
+func (s *Service) Operations() map[private.Op]private.Handler {
+	return map[private.Op]private.Handler{private.ReadSchemas: s.serveRead, private.WriteSchemas: s.serveWrite}
 }
 
-func decode(message []byte, head any) (raw []byte, err error) {
-	line, raw, _ := bytes.Cut(message, []byte("\n"))
-	return raw, json.Unmarshal(line, head)
+func (s *Service) serveRead(ctx context.Context, c private.Call, _ private.Rights) (any, []byte, error) {
+	var r journal.Request
+	if err := json.Unmarshal(c.Args, &r); err != nil {
+		return nil, nil, err
+	}
+	page, err := s.journal.Serve(ctx, r)
+	return answer{Page: page}, page.Batches, err
 }
 
-// Answer implements api.Schemas.
+func (s *Service) serveWrite(ctx context.Context, c private.Call, rights private.Rights) (any, []byte, error) {
+	f := &forwarded{rights: rights}
+	if err := json.Unmarshal(c.Args, f); err != nil {
+		return nil, nil, err
+	}
+	status, response, err := s.serveForwarded(ctx, f, c.Data)
+	return answer{Status: status}, response, err
+}
+
+// Answer answers a message in the old form, with all rights of the visitor that it names.
+//
+// Deprecated: it does not know the sender, so no message from the network may reach it. The broker uses Operations.
 func (s *Service) Answer(ctx context.Context, message []byte) []byte {
-	var q question
-	var a answer
-	raw, err := decode(message, &q)
-	switch {
+	switch c, err := private.ParseOldForm(message); {
 	case err != nil:
-	case q.Read != nil:
-		a.Page, err = s.journal.Serve(ctx, *q.Read)
-		raw = a.Page.Batches
-	case q.Write != nil:
-		a.Status, raw, err = s.serveForwarded(ctx, q.Write, raw)
+		return private.Result(nil, nil, err)
+	case c.Op == private.ReadSchemas:
+		return private.Result(s.serveRead(ctx, c, nil))
 	default:
-		err = errors.New("it does not know this request")
+		return private.Result(s.serveWrite(ctx, c, s.o.RightsOf(*c.For)))
 	}
-	if err != nil {
-		return encode(answer{Error: err.Error()}, nil)
-	}
-	return encode(a, raw)
 }
 
-// ask calls Answer on another broker. Unless the error is `again`, it is unknown whether that broker has acted.
-func (s *Service) ask(ctx context.Context, broker int32, lane peer.Lane, q question, body []byte) (a answer, raw []byte, err error) {
-	const withTags = 3
-	in := kmsg.NewPtrApiVersionsRequest()
-	in.Version, in.ClientSoftwareName, in.ClientSoftwareVersion = withTags, "blumfeld", "unknown"
-	protocol.SetRegistryMessage(&in.UnknownTags, encode(q, body))
-	response, err := s.o.Brokers.Ask(ctx, broker, lane, in, withTags)
-	if err != nil {
-		return a, nil, fmt.Errorf("broker %d, which leads _schemas, does not answer: %w", broker, err)
+// ask makes a call to the leader. Unless the error is `again`, it is unknown whether that broker has acted.
+func (s *Service) ask(ctx context.Context, broker int32, lane peer.Lane, c private.Call) (a answer, data []byte, err error) {
+	data, err = c.Do(func(in kmsg.Request) (kmsg.Response, error) {
+		out, err := s.o.Brokers.Ask(ctx, broker, lane, in, in.GetVersion())
+		return out.Body, err // not released, because the caller keeps the data
+	}, &a)
+	if _, refused := errors.AsType[private.Refusal](err); refused {
+		err = again{fmt.Errorf("broker %d, which leads _schemas: %v", broker, err)}
+	} else if err != nil {
+		err = fmt.Errorf("broker %d, which leads _schemas, does not answer: %w", broker, err)
 	}
-	out := response.Body.(*kmsg.ApiVersionsResponse) // not released, because the caller keeps the bytes
-	message, ok := protocol.RegistryMessage(&out.UnknownTags)
-	switch {
-	case out.ErrorCode != 0:
-		a.Error = kerr.ErrorForCode(out.ErrorCode).Error()
-	case !ok:
-		a.Error = "it runs an older Blumfeld, which has no schema registry"
-	default:
-		raw, err = decode(message, &a)
-	}
-	if a.Error != "" {
-		err = again{fmt.Errorf("broker %d, which leads _schemas: %s", broker, a.Error)}
-	}
-	return a, raw, err
+	return a, data, err
 }
 
 // fetch is journal.Options.Fetch.
 func (s *Service) fetch(ctx context.Context, broker int32, r journal.Request) (journal.Page, error) {
-	a, raw, err := s.ask(ctx, broker, peer.SchemaReadLane, question{Read: &r}, nil)
-	a.Page.Batches = raw
+	a, data, err := s.ask(ctx, broker, peer.SchemaReadLane, private.New(private.ReadSchemas, 0, r, nil))
+	a.Page.Batches = data
 	return a.Page, err
 }

@@ -29,6 +29,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"blumfeld/internal/wire"
 )
 
 // Errors of Heartbeat.
@@ -56,7 +58,7 @@ type Heartbeat struct {
 
 // FullTag is the tagged field of a BrokerHeartbeat request that stands for Heartbeat.Full. Kafka has no such field, and a
 // controller that does not know it ignores it.
-const FullTag = 10000
+const FullTag = wire.FullTag
 
 // Reply is the answer to a Heartbeat.
 type Reply struct {

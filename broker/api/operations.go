@@ -1,0 +1,80 @@
+package api
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/internal/private"
+	"blumfeld/security/acl"
+)
+
+// operation is something that Kafka's protocol lacks. Its handler is in Deps.Operations.
+type operation struct {
+	lowest, highest int
+	// allowed is the rule of access. If the call names a visitor, the request is this visitor's, and limited by the sender's rights.
+	allowed func(*Deps, *Request) error
+}
+
+// operations is the only list of what a private.Call can ask for.
+func operations() map[private.Op]operation {
+	return map[private.Op]operation{
+		private.ReadSchemas:  {0, 0, fromFollower},
+		private.WriteSchemas: {0, 0, forVisitor},
+	}
+}
+
+// fromFollower is the rule for what another broker asks in its own name.
+func fromFollower(d *Deps, r *Request) error {
+	if d.alone() || r.proxy != nil || r.Listener != d.InterBrokerListener {
+		return kerr.ClusterAuthorizationFailed
+	}
+	return r.Check(acl.ClusterAction, acl.Cluster())
+}
+
+// forVisitor is the rule for what another broker passes on. The handler checks the rights on each item.
+func forVisitor(d *Deps, r *Request) error {
+	if d.alone() || r.proxy == nil {
+		return kerr.ClusterAuthorizationFailed
+	}
+	return nil
+}
+
+// answerCall serves the call in a tagged field of r. `respond` builds the response around the result.
+func answerCall(d *Deps, r *Request, field []byte, parse func([]byte) (private.Call, error), respond func(result []byte, refusal error) kmsg.Response) Reply {
+	if r.SASL != nil && r.SASL.Login() == nil { // the door answers ApiVersions, which carries the old form
+		return answer(respond(nil, kerr.ClusterAuthorizationFailed))
+	}
+	c, err := parse(field)
+	if err != nil {
+		return answer(respond(nil, err))
+	}
+	rights, err := d.admitCall(*r, c)
+	if err != nil {
+		return answer(respond(nil, err))
+	}
+	c.Data = bytes.Clone(c.Data) // the connection reuses its buffer
+	return Reply{Wait: func(ctx context.Context) Reply {
+		return answer(respond(private.Result(d.Operations[c.Op](ctx, c, &rights)), nil))
+	}}
+}
+
+// admitCall returns the rights with which a call runs. It gets a copy of the request, so that the trace still shows the sender.
+func (d *Deps) admitCall(r Request, c private.Call) (Access, error) {
+	op, ok := operations()[c.Op]
+	if !ok || c.Version < op.lowest || c.Version > op.highest || d.Operations[c.Op] == nil {
+		return Access{}, fmt.Errorf("node %d does not serve version %d of the operation %.64q: %w", d.NodeID, c.Version, c.Op, kerr.UnsupportedVersion)
+	}
+	if c.For != nil {
+		p, err := d.newProxy(&r, *c.For)
+		if err != nil {
+			return Access{}, err
+		}
+		p.adopt(&r)
+	}
+	r.Access = d.AccessOf(r.Identity, r.ClientHost)
+	return r.Access, op.allowed(d, &r)
+}

@@ -1,0 +1,101 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/private"
+	"blumfeld/protocol"
+	"blumfeld/security/acl"
+)
+
+// newCallFixture returns a broker of a cluster with ACLs. Each operation only tells whether it may delete the topic t.
+func newCallFixture(t *testing.T) *fixture {
+	f := newFixture(t)
+	f.Policy, f.InterBrokerListener, f.sender = new(acl.Policy), testListener, Identity{Principal: "User:sender"}
+	f.Recent = func(context.Context) (*metadata.Image, error) { return f.Controller.Image(), nil }
+	f.Operations = map[private.Op]private.Handler{}
+	for op := range operations() {
+		f.Operations[op] = func(_ context.Context, _ private.Call, rights private.Rights) (any, []byte, error) {
+			return struct{ May bool }{rights.Check(acl.Delete, acl.Topic("t")) == nil}, nil, nil
+		}
+	}
+	return f
+}
+
+func (f *fixture) callOperation(c private.Call) (may bool, err error) {
+	var result struct{ May bool }
+	_, err = c.Do(func(in kmsg.Request) (kmsg.Response, error) { return f.send(in), nil }, &result)
+	return result.May, err
+}
+
+func visitorNamed(name string) *protocol.Visitor {
+	return &protocol.Visitor{Principal: "User:" + name, Host: "127.0.0.1", Listener: testListener}
+}
+
+func TestNoOperationWithoutRights(t *testing.T) {
+	f := newCallFixture(t)
+	for op, row := range operations() {
+		for _, v := range []*protocol.Visitor{nil, visitorNamed("admin")} {
+			if _, err := f.callOperation(private.Call{Op: op, Version: row.highest, For: v}); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+				t.Errorf("%s for %v: %v, want a refusal", op, v, err)
+			}
+		}
+	}
+	if len(f.log.take("access denied")) == 0 {
+		t.Error("the log has no refusal")
+	}
+}
+
+func TestRefusedCalls(t *testing.T) {
+	f := newCallFixture(t)
+	f.allow(acl.ClusterAction, acl.Cluster())
+	for name, c := range map[string]struct {
+		call private.Call
+		want error
+	}{
+		"unknown operation":    {private.Call{Op: private.Op(strings.Repeat("x", 1<<16))}, kerr.UnsupportedVersion},
+		"later version":        {private.Call{Op: private.ReadSchemas, Version: 1}, kerr.UnsupportedVersion},
+		"too large":            {private.Call{Op: private.ReadSchemas, Data: make([]byte, 5<<20)}, kerr.InvalidRequest},
+		"empty visitor":        {private.Call{Op: private.WriteSchemas, For: new(protocol.Visitor)}, kerr.InvalidRequest},
+		"write for nobody":     {private.Call{Op: private.WriteSchemas}, kerr.ClusterAuthorizationFailed},
+		"read for the visitor": {private.Call{Op: private.ReadSchemas, For: visitorNamed("sender")}, kerr.ClusterAuthorizationFailed},
+	} {
+		if _, err := f.callOperation(c.call); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", name, err, c.want)
+		}
+	}
+	f.InterBrokerListener = "OTHER"
+	for _, c := range []private.Call{{Op: private.ReadSchemas}, {Op: private.WriteSchemas, For: visitorNamed("sender")}} {
+		if _, err := f.callOperation(c); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+			t.Errorf("%s on a listener for clients: %v, want a refusal", c.Op, err)
+		}
+	}
+}
+
+func TestCallNeedsTheRightsOfBoth(t *testing.T) {
+	f := newCallFixture(t)
+	f.sender.Principal = "User:weak"
+	f.allow(acl.ClusterAction, acl.Cluster())
+	f.sender.Principal = "User:strong"
+	f.allow(acl.ClusterAction, acl.Cluster())
+	f.allow(acl.Delete, acl.Topic("t"))
+	for _, c := range []struct {
+		sender, visitor string
+		want            bool
+	}{{"weak", "strong", false}, {"strong", "weak", false}, {"strong", "strong", true}} {
+		f.sender.Principal = "User:" + c.sender
+		if may, err := f.callOperation(private.Call{Op: private.WriteSchemas, For: visitorNamed(c.visitor)}); err != nil || may != c.want {
+			t.Errorf("%s for %s: allowed: %v, %v", c.sender, c.visitor, may, err)
+		}
+	}
+	if log := strings.Join(f.log.take("access denied"), "\n"); !strings.Contains(log, "User:weak") || strings.Contains(log, "User:strong") {
+		t.Errorf("the log must name only the user who lacks the right:\n%s", log)
+	}
+}

@@ -1,0 +1,23 @@
+// Package wire owns the numbers of all tagged fields that Blumfeld adds to Kafka's protocol. It must not know their contents.
+package wire
+
+// Kafka counts its tags from 0, and skips these. A number counts only within its API. Released nodes send them, so none can change.
+// A new operation needs no tag: see package private.
+const (
+	FullTag     = 10000  // BrokerHeartbeat: the disk is full
+	SizesTag    = 10001  // DescribeLogDirs: the active controller asks
+	VisitorTag  = 0xB1F0 // ApiVersions: the connection speaks for a visitor of the console
+	RegistryTag = 0xB1F1 // ApiVersions: the old form of the registry's calls
+	ReleaseTag  = 0xB1F1 // DescribeCluster: the version of the program
+	CallTag     = 0xB1F2 // DescribeCluster: a call, or its result
+)
+
+// Field returns a tagged field of a kmsg.Tags.
+func Field(tags interface{ Each(func(uint32, []byte)) }, wanted uint32) (field []byte, found bool) {
+	tags.Each(func(tag uint32, value []byte) {
+		if tag == wanted {
+			field, found = value, true
+		}
+	})
+	return field, found
+}
