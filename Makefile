@@ -21,10 +21,10 @@ FILES := '{{.ImportPath}} {{.GoFiles}} {{.TestGoFiles}} {{.XTestGoFiles}}'
 SYSTEM_PACKAGES = $(shell { go list -e -f $(FILES) ./...; go list -e -tags system -f $(FILES) ./...; } | sort | uniq -u | cut -d ' ' -f 1 | uniq)
 
 .DEFAULT_GOAL := help
-.PHONY: help build install uninstall dist cluster image test test-system race fuzz lint compat bench torture update scale scale-cluster
+.PHONY: help build install uninstall dist cluster image test check-all test-system failover race race-core fuzz lint platforms compat bench torture update scale scale-cluster
 
 help: ## list all targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build: ## build the broker: ./blumfeld
 	integration/dist/compile blumfeld
@@ -56,8 +56,18 @@ image: ## build the container image IMAGE=blumfeld; needs docker, podman or buil
 test: ## run the fast tests; they need only Go
 	go test -tags synctests ./...
 
+check-all: ## run all suites except torture and bench, and print their times; FAILED=1 repeats those that failed, QUICK=1 skips the clients' slow cases
+	@.ci/all
+
 test-system: ## run the tests with the build tag system: real processes, several etcd voters, network namespaces
 	go test -tags system -timeout 20m $(SYSTEM_PACKAGES)
+
+failover: ## the part of test-system that kills brokers and controllers under load
+	go test -tags system ./integration/node -run '^TestKilled'
+	go test -tags system ./integration/cluster -run 'Killed$$|^TestRollingRestart$$|^TestJoinedRestart$$'
+
+race-core: ## the part of race for the log, replication and connections
+	go test -race -tags synctests ./logstore/... ./broker/replica/... ./broker/server
 
 race: ## run the tests of make test with the race detector, and those that reach into a running etcd
 	go test -race -tags synctests ./...
@@ -66,18 +76,20 @@ race: ## run the tests of make test with the race detector, and those that reach
 fuzz: ## run each fuzz target for FUZZTIME=60s, or with a number of inputs: FUZZTIME=5000x
 	@integration/fuzz $(FUZZTIME)
 
-lint: ## run gofmt, go vet and staticcheck, and the linters of other languages on new files; test the alert rules with promtool; compile for macOS and Linux on arm64
+lint: ## run gofmt, go vet and staticcheck, and the linters of other languages on new files; test the alert rules with promtool
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt:" $$unformatted; exit 1; }
 	go vet -tags system,history,helm ./...
-	GOOS=darwin GOARCH=arm64 go vet -tags synctests ./...
-	GOOS=linux GOARCH=arm64 go vet -tags synctests ./...
-	GOOS=darwin GOARCH=arm64 go build -o /dev/null .
-	GOOS=linux GOARCH=arm64 go build -o /dev/null .
 	integration/lint/staticcheck -tags synctests ./...
 	integration/lint/staticcheck -tags system,history,helm ./...
 	cd compat/go && go vet ./... && ../../integration/lint/staticcheck ./... # a separate module
 	@integration/lint/run
 	@deploy/monitoring/check
+
+platforms: ## vet and compile for macOS and Linux on arm64
+	GOOS=darwin GOARCH=arm64 go vet -tags synctests ./...
+	GOOS=linux GOARCH=arm64 go vet -tags synctests ./...
+	GOOS=darwin GOARCH=arm64 go build -o /dev/null .
+	GOOS=linux GOARCH=arm64 go build -o /dev/null .
 
 compat: ## test with real clients; QUICK=1 skips slow cases, BROKERS=3 starts a cluster, CLIENTS="kcat …" runs only these clients, COMPAT_ADDR=host:port tests a running broker
 	go run ./compat $(CLIENTS)

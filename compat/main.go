@@ -76,7 +76,7 @@ func summarize(w io.Writer, clients []*client) (total tally) {
 	}
 	row("all", total, installing, running)
 	if total.failed > 0 {
-		fmt.Fprintln(w, "== failed cases") // .ci/run repeats the lines after this one
+		fmt.Fprintln(w, "== failed cases") // .ci/suites.sh reads the table, and repeats the lines after this one
 	}
 	for _, c := range clients {
 		for _, f := range c.failures {
@@ -124,11 +124,11 @@ func run(ctx context.Context, names []string, addr, brokers string) (clients []*
 		test = func(c *client, out io.Writer) {
 			data := filepath.Join(work, c.name())
 			defer os.RemoveAll(data)
-			started, err := start(ctx, binary, data, brokers)
-			if c.check(out, err) {
-				c.run(ctx, started[0].Addr(), out)
+			nodes := process.NewNodes()
+			if c.check(out, start(ctx, nodes, binary, data, brokers)) {
+				c.run(ctx, nodes.Addrs()[0], out)
 			}
-			c.check(out, end(started))
+			c.check(out, nodes.Stop(nodes.All()...))
 		}
 	}
 	var printing sync.Mutex
