@@ -17,10 +17,8 @@ const clientPeriod = 3 * time.Second
 func clientRows() []row {
 	const set = "clients"
 	return []row{
-		{set: set, fills: true, name: "franz-go with its defaults produces, 12 partitions, 1 KiB records", run: produceWithDefaults,
-			highlights: []highlight{{"a Go client produces, MB/s", throughput}, {"the broker's CPU time for each GiB of this, s", cpuPerGiB}}},
-		{set: set, fills: true, name: "franz-go with its defaults consumes, 12 partitions, 1 KiB records", run: consumeWithDefaults,
-			highlights: []highlight{{"a Go client consumes, MB/s", throughput}}},
+		{set: set, fills: true, name: "franz-go with its defaults produces, 12 partitions, 1 KiB records", run: produceWithDefaults},
+		{set: set, fills: true, name: "franz-go with its defaults consumes, 12 partitions, 1 KiB records", run: consumeWithDefaults},
 	}
 }
 

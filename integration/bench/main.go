@@ -9,16 +9,16 @@
 //	go run ./integration/bench [-rows groups,start-up] [-pairs 3] [-within 90m] [-report FILE] [-readme FILE]
 //
 // -rows chooses the rows. -pairs is how often each row runs on both brokers. -within is the time limit for all rows
-// together. -report names the file for all figures, usually docs/performance.md. -readme names the file for the highlights,
-// usually README.md. In both files, only the text between two markers changes (section.go). A run of some rows updates these rows and keeps
-// the other rows. The bench refuses to mix figures of two machines. -render writes both files again without measuring, for
-// example after a change of the tables' layout.
+// together. -report names the page for the highlights, usually docs/performance.md. All figures go into the .csv file of the same name,
+// and the chart into the .svg file. -readme names the page for the headlines, usually README.md. In both pages, only the text between two
+// markers changes (section.go). A run of some rows updates these rows and keeps the other rows. The bench refuses to mix figures of two
+// machines. -render draws the tables and the chart again from the CSV file, for example after a change of highlights.go.
 //
 // The files are written after each row. So an interrupted run keeps its finished rows, and names the sets that are left.
 //
 // -older names another build of Blumfeld, which takes a turn in the rows of -older-rows. Its figures are only printed.
 //
-// If a row fails, the table says why, the bench continues with the next row, and the
+// If a row fails, its note says why, the bench continues with the next row, and the
 // exit code is 1.
 //
 // This command owns the rows and the comparison. It must not know how a broker works inside: the load comes from
@@ -76,9 +76,9 @@ func main() {
 	flag.StringVar(&o.rows, "rows", "", "measure only these rows: names of sets or parts of row names, separated by commas. Sets: "+strings.Join(sets(rows()), ", "))
 	flag.DurationVar(&o.within, "within", 90*time.Minute, "time limit for all rows; rows that do not end in time keep their old figures")
 	flag.StringVar(&o.profiles, "profiles", "", "measure nothing: write a CPU profile of Blumfeld for each row into this directory")
-	flag.StringVar(&o.report, "report", "", "write all figures between the markers of this file, usually docs/performance.md")
-	flag.StringVar(&o.readme, "readme", "", "write the highlights between the markers of this file, usually README.md")
-	flag.BoolVar(&o.render, "render", false, "measure nothing: write the tables again from the figures in the -report file")
+	flag.StringVar(&o.report, "report", "", "write the highlights between the markers of this file, usually docs/performance.md, and beside it all figures (.csv) and the chart (.svg)")
+	flag.StringVar(&o.readme, "readme", "", "write the headlines between the markers of this file, usually README.md")
+	flag.BoolVar(&o.render, "render", false, "measure nothing: draw the tables and the chart again from the CSV file of -report")
 	flag.Parse()
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -99,26 +99,18 @@ func run(ctx context.Context, o options) error {
 	if o.render && o.report == "" {
 		return errors.New("-render needs -report")
 	}
-	r := results{machine: machine(), run: partialRun}
-	if o.report != "" {
-		// Read the file before the measurement, so that an error does not cost half an
-		// hour.
-		old, err := readResults(o.report)
-		switch {
-		case err != nil:
-			return err
-		case o.render:
-			return o.write(old.merge(all, nil), all)
-		case old.machine == r.machine:
-			r = old
-		case len(chosen) < len(all) && len(old.entries) > 0:
-			return fmt.Errorf("%s has figures of another machine: measure all rows again\n- %s\n- %s", o.report, old.machine, r.machine)
-		}
+	r, err := o.read() // before the measurement, so that an error does not cost an hour
+	if err != nil {
+		return err
 	}
-	if o.readme != "" {
-		if _, err := readSection(o.readme); err != nil {
-			return err
+	if o.render {
+		if len(r.entries) == 0 {
+			return fmt.Errorf("%s has no figures", o.beside(".csv"))
 		}
+		return o.write(r.merge(all, nil))
+	}
+	if r, err = r.on(machine(), len(chosen) == len(all)); err != nil {
+		return fmt.Errorf("%s: %w", o.beside(".csv"), err)
 	}
 	work, err := os.MkdirTemp("", "blumfeld-bench-")
 	if err != nil {
@@ -145,13 +137,13 @@ func run(ctx context.Context, o options) error {
 			err = errors.Join(err, fmt.Errorf("this row failed: %s", x.row))
 		}
 		if r = r.merge(all, x.entries(version, kafka)); len(chosen) == len(all) && len(left) == 0 {
-			r.run = fmt.Sprintf("Last run of all rows: %s, %d pairs each, in %v.", version, o.pairs, time.Since(began).Round(time.Second))
+			r.run = fmt.Sprintf("%s, %d pairs each, in %v", version, o.pairs, time.Since(began).Round(time.Second))
 		}
 		older += x.olderLines()
 		fmt.Fprint(os.Stderr, x.olderLines())
-		err = errors.Join(err, o.write(r, all))
+		err = errors.Join(err, o.write(r))
 	})
-	fmt.Print(r.render(all))
+	fmt.Print(r.details(chosen))
 	if older != "" {
 		var head strings.Builder
 		writeHead(&head, []string{"row", "figure", blumfeld, olderBlumfeld, "ratio (range)"})
@@ -214,17 +206,6 @@ func (s setup) measure(ctx context.Context, list []row, work string, o options, 
 	defer discard(brokers...)
 	newRunner(brokers, o.load).collect(ctx, list, take)
 	return nil
-}
-
-// write writes the results into the files that the command line names.
-func (o options) write(r results, all []row) (err error) {
-	if o.report != "" {
-		err = writeSection(o.report, r.render(all))
-	}
-	if o.readme != "" {
-		err = errors.Join(err, writeSection(o.readme, r.readme(all)))
-	}
-	return err
 }
 
 // kafkaVersion returns the version of Apache Kafka that the launcher runs.

@@ -16,8 +16,7 @@ var (
 // idleRow returns the row for idle brokers. It needs brokers that have just started, so it must follow a row that
 // restarts them. It measures all brokers at the same time, because idle brokers do not disturb each other.
 func idleRow() row {
-	return row{set: "idle", name: "idle after start-up, no topics", run: idle, together: true,
-		highlights: []highlight{{"memory when idle, MiB", anonymousMemory}}}
+	return row{set: "idle", name: "idle after start-up, no topics", run: idle, together: true}
 }
 
 // idle measures the CPU time and memory of a broker that gets no requests.

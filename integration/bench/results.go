@@ -1,142 +1,118 @@
 package main
 
 import (
+	"encoding/csv"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"slices"
+	"strconv"
 	"strings"
 )
 
-// results are the figures that docs/performance.md holds.
+// results are the contents of docs/performance.csv. The tables and the chart are drawn from nothing else.
 type results struct {
-	machine string  // the machine that measured all entries
-	run     string  // describes the last run of all rows
+	machine string  // the machine that measured all entries of the bench
+	run     string  // describes the last run of all rows, if there was one
 	entries []entry // the entries of a row are adjacent
 }
 
-const (
-	partialRun = "The rows were not measured in one run yet."
-	setHeading = "### "
-)
+// The first two lines after the head hold results.machine and results.run, because CSV has no comments.
+const aboutSet, machineRow, runRow = "about", "machine", "last run of all rows"
 
-var columns = []string{"row", "figure", blumfeld, apacheKafka, "ratio (range)", bareLoop, "ratio to bare loop", "measured", "Kafka version"}
+var columns = []string{"set", "row", "figure", "better", "blumfeld", "kafka", "ratio", "ratio_min", "ratio_max",
+	"bare_loop", "bare_ratio", "bare_ratio_min", "bare_ratio_max", "note", "measured", "kafka_version", "method"}
 
-// render returns the section of docs/performance.md: one table for each set that has figures.
-func (r results) render(all []row) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "Machine: %s.\n\n%s\n", r.machine, r.run)
-	for _, set := range sets(all) {
-		var table strings.Builder
-		for _, x := range all {
-			if x.set == set {
-				writeEntries(&table, entriesOf(x, r.entries))
-			}
+// cells returns the fields of an entry in the order of the columns.
+func (e *entry) cells() []*string {
+	return slices.Concat([]*string{&e.set, &e.row, &e.figure, (*string)(&e.better)}, e.numbers(), []*string{&e.note, &e.measured, &e.kafka, &e.method})
+}
+
+func (e *entry) numbers() []*string {
+	return []*string{&e.ours, &e.theirs, &e.ratio.median, &e.ratio.low, &e.ratio.high, &e.bare, &e.toBare.median, &e.toBare.low, &e.toBare.high}
+}
+
+func (r results) csv() string {
+	about := []entry{{set: aboutSet, row: machineRow, note: r.machine}, {set: aboutSet, row: runRow, note: r.run}}
+	lines := [][]string{columns}
+	for _, e := range slices.Concat(about, r.entries) {
+		var line []string
+		for _, c := range e.cells() {
+			line = append(line, *c)
 		}
-		if table.Len() > 0 {
-			b.WriteString("\n" + setHeading + set + "\n\n")
-			writeHead(&b, columns)
-			b.WriteString(table.String())
-		}
+		lines = append(lines, line)
 	}
+	var b strings.Builder
+	_ = csv.NewWriter(&b).WriteAll(lines) // a Builder cannot fail
 	return b.String()
 }
 
-// writeEntries writes the lines of one row.
-func writeEntries(b *strings.Builder, entries []entry) {
-	for i, e := range entries {
-		if i > 0 {
-			e.row, e.measured, e.kafka = "", "", "" // only the first line of a row shows these texts
-		}
-		var cells []string
-		for _, c := range e.cells() {
-			cells = append(cells, *c)
-		}
-		writeRow(b, cells)
-	}
-}
-
-// entriesOf returns the entries that belong to a row.
-func entriesOf(x row, entries []entry) []entry {
-	return slices.DeleteFunc(slices.Clone(entries), func(e entry) bool { return e.row != x.name })
-}
-
-// medianOf returns a ratio's cell without its range.
-func medianOf(cell string) string {
-	median, _, _ := strings.Cut(cell, " (")
-	return median
-}
-
-func writeRow(b *strings.Builder, cells []string) {
-	b.WriteString("| " + strings.Join(cells, " | ") + " |\n")
-}
-
-// writeHead writes the names of a table's columns and the line below them.
-func writeHead(b *strings.Builder, columns []string) {
-	writeRow(b, columns)
-	b.WriteString(strings.Repeat("|---", len(columns)) + "|\n")
-}
-
-// parseResults reads the text that render returned. An empty text holds no figures.
+// parseResults is the reverse of results.csv.
 func parseResults(text string) (r results, err error) {
-	if text == "" {
-		return results{run: partialRun}, nil
+	lines, err := csv.NewReader(strings.NewReader(text)).ReadAll()
+	if err != nil {
+		return results{}, err
 	}
-	parts := strings.Split(strings.TrimSpace(text), "\n\n")
-	machine, ok := strings.CutPrefix(parts[0], "Machine: ")
-	errForeign := errors.New("the text between the markers was not written by this program")
-	if !ok || len(parts)%2 != 0 {
-		return results{}, errForeign
+	if len(lines) == 0 || !slices.Equal(lines[0], columns) {
+		return results{}, fmt.Errorf("the first line must be %s", strings.Join(columns, ","))
 	}
-	r.machine, r.run = strings.TrimSuffix(machine, "."), parts[1]
-	for pair := range slices.Chunk(parts[2:], 2) {
-		set, ok := strings.CutPrefix(pair[0], setHeading)
-		if !ok {
-			return results{}, errForeign
+	for _, line := range lines[1:] {
+		var e entry
+		for i, c := range e.cells() {
+			*c = line[i]
 		}
-		entries, err := parseTable(pair[1])
-		if err != nil {
-			return results{}, fmt.Errorf("set %s: %w", set, err)
+		for _, n := range e.numbers() {
+			if _, err := strconv.ParseFloat(*n, 64); err != nil && *n != "" {
+				return results{}, fmt.Errorf("row %q: %q is not a number", e.row, *n)
+			}
 		}
-		r.entries = append(r.entries, entries...)
+		switch {
+		case e.set == aboutSet && e.row == machineRow:
+			r.machine = e.note
+		case e.set == aboutSet && e.row == runRow:
+			r.run = e.note
+		default:
+			r.entries = append(r.entries, e)
+		}
 	}
 	return r, nil
 }
 
-// parseTable reads the table of one set.
-func parseTable(table string) (entries []entry, err error) {
-	var first entry // the first line of the current row
-	for i, line := range strings.Split(table, "\n") {
-		if i < 2 {
-			continue // the table's head
-		}
-		cells := strings.Split(strings.TrimSuffix(strings.TrimPrefix(line, "| "), " |"), " | ")
-		if len(cells) != len(columns) {
-			return nil, fmt.Errorf("line %d of the table has %d columns, want %d", i+1, len(cells), len(columns))
-		}
-		var e entry
-		for i, c := range e.cells() {
-			*c = strings.TrimSpace(cells[i])
-		}
-		if e.row != "" {
-			first = e
-		}
-		e.row, e.measured, e.kafka = first.row, first.measured, first.kafka
-		entries = append(entries, e)
-	}
-	return entries, nil
-}
-
-// readResults reads the figures in a file.
+// readResults reads a CSV file. A missing file holds no figures.
 func readResults(file string) (results, error) {
-	section, err := readSection(file)
-	if err != nil {
+	text, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return results{}, nil
+	} else if err != nil {
 		return results{}, err
 	}
-	r, err := parseResults(section)
+	r, err := parseResults(string(text))
 	if err != nil {
 		return results{}, fmt.Errorf("%s: %w", file, err)
 	}
 	return r, nil
+}
+
+// entriesOf returns the entries that the bench has measured for a row.
+func entriesOf(x row, entries []entry) []entry {
+	return slices.DeleteFunc(slices.Clone(entries), func(e entry) bool { return e.row != x.name || e.method != "" })
+}
+
+// foreign returns the entries that another command has measured. The bench keeps them as they are.
+func (r results) foreign() []entry {
+	return slices.DeleteFunc(slices.Clone(r.entries), func(e entry) bool { return e.method == "" })
+}
+
+// on returns the results to which a run on this machine adds its own. Only a run of all rows may replace those of another machine.
+func (r results) on(machine string, allRows bool) (results, error) {
+	switch foreign := r.foreign(); {
+	case r.machine == machine:
+		return r, nil
+	case allRows || len(foreign) == len(r.entries):
+		return results{machine: machine, entries: foreign}, nil
+	}
+	return results{}, fmt.Errorf("the figures are from another machine: measure all rows again\n- %s\n- %s", r.machine, machine)
 }
 
 // merge replaces the entries of the rows that were measured again. It sorts all entries by row, and drops the entries of
@@ -148,17 +124,20 @@ func (r results) merge(all []row, fresh []entry) results {
 		if len(mine) == 0 {
 			mine = entriesOf(x, r.entries)
 		}
-		merged = append(merged, mine...)
+		for _, e := range mine {
+			e.set = x.set
+			merged = append(merged, e)
+		}
 	}
-	r.entries = merged
+	r.entries = append(merged, r.foreign()...)
 	return r
 }
 
-// find returns the entry of a row's figure.
-func (r results) find(row string, f figure) (entry, bool) {
-	i := slices.IndexFunc(r.entries, func(e entry) bool { return e.row == row && e.figure == f.cell() })
+// find returns the entry of a highlight, which is empty if the figure is missing.
+func (r results) find(h highlight) entry {
+	i := slices.IndexFunc(r.entries, func(e entry) bool { return e.row == h.row && e.figure == h.figure })
 	if i < 0 {
-		return entry{}, false
+		return entry{}
 	}
-	return r.entries[i], true
+	return r.entries[i]
 }

@@ -2,20 +2,19 @@ package main
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 )
 
 var (
-	testSpeed = figure{"MB/s", higherIsBetter}
-	testCost  = figure{costPrefix + " s", lowerIsBetter}
-	testRows  = []row{
-		{set: "first", name: "produce", onBareLoop: true, highlights: []highlight{{"processor", testCost}, {"not measured", p99}}},
+	testSpeed   = figure{"MB/s", higherIsBetter}
+	testCost    = figure{costPrefix + " s", lowerIsBetter}
+	testForeign = entry{set: "parts", row: "one, alone", figure: "µs", ours: "0.3", method: "go test"}
+	testRows    = []row{
+		{set: "first", name: "produce", onBareLoop: true},
 		{set: "first", name: "consume"},
-		{set: "second", name: "start", highlights: []highlight{{"start-up", testCost}}},
+		{set: "second", name: "start"},
 		{set: "second", name: "more"},
 	}
 )
@@ -42,82 +41,59 @@ func testResults() results {
 	fresh = append(fresh, outcome{row: "consume", unsupported: []string{blumfeld},
 		samples: []sample{{apacheKafka, measured{testCost, 1234.5}}}}.entries("yesterday", "4.3.1")...)
 	fresh = append(fresh, outcome{row: "more", failed: errors.New("it | broke\nhere")}.entries("yesterday", "4.3.1")...)
-	return results{machine: "a machine", run: "Last run: yesterday."}.merge(testRows, fresh)
+	return results{machine: "a machine", run: "yesterday", entries: []entry{testForeign}}.merge(testRows, fresh)
 }
 
-func TestRenderResults(t *testing.T) {
+func TestCSV(t *testing.T) {
 	r := testResults()
-	const want = `Machine: a machine.
-
-Last run: yesterday.
-
-### first
-
-| row | figure | Blumfeld | Apache Kafka | ratio (range) | bare loop | ratio to bare loop | measured | Kafka version |
-|---|---|---|---|---|---|---|---|---|
-| produce | MB/s, more is better | 2,000 | – | – |  |  | yesterday | 4.3.1 |
-|  | broker CPU s, less is better | 2 | 4 | 0.500 (0.250–0.750) | 0.500 | 4 (2–6) |  |  |
-| consume | not supported by Blumfeld |  |  |  |  |  | yesterday | 4.3.1 |
-|  | broker CPU s, less is better | – | 1,234 | – |  |  |  |  |
-
-### second
-
-| row | figure | Blumfeld | Apache Kafka | ratio (range) | bare loop | ratio to bare loop | measured | Kafka version |
-|---|---|---|---|---|---|---|---|---|
-| more | failed: it / broke here |  |  |  |  |  | yesterday | 4.3.1 |
+	const want = `set,row,figure,better,blumfeld,kafka,ratio,ratio_min,ratio_max,bare_loop,bare_ratio,bare_ratio_min,bare_ratio_max,note,measured,kafka_version,method
+about,machine,,,,,,,,,,,,a machine,,,
+about,last run of all rows,,,,,,,,,,,,yesterday,,,
+first,produce,MB/s,more,2000,,,,,,,,,,yesterday,4.3.1,
+first,produce,broker CPU s,less,2,4,0.500,0.250,0.750,0.500,4,2,6,,yesterday,4.3.1,
+first,consume,broker CPU s,less,,1234,,,,,,,,not supported by Blumfeld,yesterday,4.3.1,
+second,more,,,,,,,,,,,,failed: it / broke here,yesterday,4.3.1,
+parts,"one, alone",µs,,0.3,,,,,,,,,,,,go test
 `
-	got := r.render(testRows)
-	if got != want {
+	if got := r.csv(); got != want {
 		t.Fatalf("got:\n%s\nwant:\n%s", got, want)
 	}
-	again, err := parseResults(got)
+	again, err := parseResults(want)
 	if err != nil || !slices.Equal(again.entries, r.entries) || again.machine != r.machine || again.run != r.run {
 		t.Errorf("parseResults returned %+v and error %v, want %+v", again, err, r)
 	}
-	if r, err := parseResults(""); err != nil || len(r.entries) > 0 {
-		t.Errorf("parseResults of an empty section returned %+v and error %v, want no entries", r, err)
-	}
-	for _, text := range []string{"something else", "Machine: a\n\nb\n\nno heading\n\nd", want + "\n### no table\n", want + "| two | columns |\n"} {
+	for _, text := range []string{"", "something else", want + "two,columns\n", strings.Replace(want, "2000", "fast", 1)} {
 		if r, err := parseResults(text); err == nil {
 			t.Errorf("parseResults accepted %q and returned %+v, want an error", text, r)
 		}
 	}
 }
 
-// The rows of a set need not run one after the other. A set without figures gets no table.
-func TestRenderSets(t *testing.T) {
-	all := []row{{set: "a", name: "one"}, {set: "b", name: "two"}, {set: "a", name: "three"}, {set: "c", name: "four"}}
-	r := results{machine: "m", run: "r", entries: []entry{{row: "one"}, {row: "two"}, {row: "three"}}}
+// A run of some rows replaces these rows and keeps the other rows. A row that no longer exists is dropped, unless it has its own method.
+func TestMergeResults(t *testing.T) {
+	again := outcome{row: "consume", samples: []sample{{blumfeld, measured{testCost, 1}}}}
 	var got []string
-	for line := range strings.Lines(r.render(all)) {
-		if words := strings.Fields(line); len(words) > 1 && (words[0] == "###" || words[0] == "|" && words[1] != "row") {
-			got = append(got, words[1])
-		}
+	for _, e := range testResults().merge(testRows[:3], again.entries("today", "4.4.0")).entries {
+		got = append(got, strings.TrimSpace(e.row+" "+e.measured+" "+e.kafka))
 	}
-	if want := []string{"a", "one", "three", "b", "two"}; !slices.Equal(got, want) {
-		t.Errorf("the headings and rows are %q, want %q", got, want)
+	want := []string{"produce yesterday 4.3.1", "produce yesterday 4.3.1", "consume today 4.4.0", "one, alone"}
+	if !slices.Equal(got, want) {
+		t.Errorf("the entries are %q, want %q", got, want)
 	}
 }
 
-// A run of some rows replaces these rows and keeps the other rows. A row that no longer exists is dropped.
-func TestMergeResults(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "performance.md")
-	text := strings.ReplaceAll(testResults().render(testRows), "| more |", "| old name |")
-	if err := os.WriteFile(file, []byte(sectionBegin+text+sectionEnd), 0o644); err != nil {
-		t.Fatal(err)
+func TestMachinesDoNotMix(t *testing.T) {
+	old := testResults()
+	if r, err := old.on("a machine", false); err != nil || !slices.Equal(r.entries, old.entries) {
+		t.Errorf("the same machine begins with %+v and error %v, want all entries", r, err)
 	}
-	r, err := readResults(file)
-	if err != nil {
-		t.Fatal(err)
+	if _, err := old.on("another", false); err == nil {
+		t.Error("another machine may measure only some rows")
 	}
-	again := outcome{row: "consume", samples: []sample{{blumfeld, measured{testCost, 1}}}}
-	r = r.merge(testRows, again.entries("today", "4.4.0"))
-	var got []string
-	for _, e := range r.entries {
-		got = append(got, e.row+" "+e.measured+" "+e.kafka)
+	if r, err := old.on("another", true); err != nil || r.machine != "another" || !slices.Equal(r.entries, []entry{testForeign}) {
+		t.Errorf("another machine begins with %+v and error %v, want only the entry with its own method", r, err)
 	}
-	want := []string{"produce yesterday 4.3.1", "produce yesterday 4.3.1", "consume today 4.4.0"}
-	if !slices.Equal(got, want) {
-		t.Errorf("the entries are %q, want %q", got, want)
+	if _, err := (results{}).on("another", false); err != nil {
+		t.Errorf("a first run of some rows: %v", err)
 	}
 }

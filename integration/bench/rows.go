@@ -53,8 +53,6 @@ type row struct {
 	older bool
 	// limit is the maximum time for all pairs of the row. If it is 0, rowLimit of the runner applies.
 	limit time.Duration
-	// highlights are the figures that README shows.
-	highlights []highlight
 }
 
 type measured struct {

@@ -74,7 +74,7 @@ func TestRunnerTurns(t *testing.T) {
 			if got, want := len(o.values(blumfeld, testSpeed)), strings.Count(measuredRuns, "B"); got != want {
 				t.Errorf("%s: the outcome has figures of %d runs, want %d", c.name, got, want)
 			}
-			if first := o.entries("", "")[0].figure; (first == markNote+"Apache Kafka, "+notLevel.name) != c.marked {
+			if first := o.entries("", "")[0].note; (first == markNote+"Apache Kafka, "+notLevel.name) != c.marked {
 				t.Errorf("%s: the first line of the row has %q, want a mark: %v", c.name, first, c.marked)
 			}
 			if lines := o.olderLines(); (lines != "") != x.older {

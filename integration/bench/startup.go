@@ -19,8 +19,6 @@ func startUpRow(partitions int32) row {
 	if partitions > 0 {
 		r.name = fmt.Sprintf("start-up after a clean stop, %s partitions with one record each", show(float64(partitions)))
 		r.kafkaOnce = true
-	} else {
-		r.highlights = []highlight{{"start-up time, ms", fullMetadata}}
 	}
 	return r
 }

@@ -11,8 +11,8 @@ import (
 type direction string
 
 const (
-	lowerIsBetter  direction = "less is better"
-	higherIsBetter direction = "more is better"
+	lowerIsBetter  direction = "less"
+	higherIsBetter direction = "more"
 )
 
 // figure is a measured quantity. Its name includes the unit.
@@ -24,69 +24,68 @@ type figure struct {
 // costPrefix begins the name of every figure of CPU time.
 const costPrefix = "broker CPU"
 
-// cell returns the figure as the table shows it.
-func (f figure) cell() string { return f.name + ", " + string(f.direction) }
-
-// entry is one line of the table: a figure of a row, or a note that the row failed or is not supported. Its fields are
-// the texts that the table shows.
+// entry is one line of the CSV file: a figure of a row, or only a note if the row has no figure. Its numbers are texts, so that they
+// keep their digits. A missing one is empty.
 type entry struct {
-	row      string
-	figure   string // name and direction, or the note
-	ours     string // median
-	theirs   string
-	ratio    string // median and range of the pairs
-	bare     string // empty if the row does not run on the bare loop
-	toBare   string // ratio to the bare loop
-	measured string // date and commit
-	kafka    string // version of Apache Kafka
+	set, row, figure   string
+	better             direction
+	ours, theirs, bare string // medians
+	ratio, toBare      spread // ours divided by theirs, and by bare
+	note               string // says that the row has failed, is not supported or is not fair
+	measured           string // date and commit
+	kafka              string // version of Apache Kafka
+	method             string // how the figure was measured, if not by `make bench`
 }
 
-// cells returns the fields of an entry in the order of the columns.
-func (e *entry) cells() []*string {
-	return []*string{&e.row, &e.figure, &e.ours, &e.theirs, &e.ratio, &e.bare, &e.toBare, &e.measured, &e.kafka}
-}
+// spread is the median and the range of the ratios of all pairs.
+type spread struct{ median, low, high string }
 
 const (
 	failedNote = "failed: "
-	markNote   = "**not a fair comparison**: "
+	markNote   = "not a fair comparison: "
 )
 
-// entries returns the table's lines for a row.
-func (o outcome) entries(measured, kafka string) (list []entry) {
-	note := func(text string) {
-		list = append(list, entry{row: o.row, figure: text, measured: measured, kafka: kafka})
-	}
+// notes returns what a reader of the row's figures must know.
+func (o outcome) notes() (list []string) {
 	if o.failed != nil {
 		// A line break or the character | would break the table.
 		reason := strings.Join(strings.Fields(strings.ReplaceAll(o.failed.Error(), "|", "/")), " ")
 		if runes := []rune(reason); len(runes) > 300 {
 			reason = string(runes[:300]) + "…"
 		}
-		note(failedNote + reason)
+		list = append(list, failedNote+reason)
 	}
 	for _, broker := range o.unsupported {
-		note("not supported by " + broker)
+		list = append(list, "not supported by "+broker)
 	}
+	for _, s := range o.samples {
+		if text := markNote + s.broker + ", " + s.name; s.isMark() && s.broker != olderBlumfeld && !slices.Contains(list, text) {
+			list = append(list, text)
+		}
+	}
+	return list
+}
+
+// entries returns the lines of a row. Each has all notes, so that no filter separates a figure from them.
+func (o outcome) entries(measured, kafka string) (list []entry) {
+	e := entry{row: o.row, note: strings.Join(o.notes(), "; "), measured: measured, kafka: kafka}
 	var figures []figure
 	for _, s := range o.samples {
-		if s.isMark() {
-			if text := markNote + s.broker + ", " + s.name; s.broker != olderBlumfeld && !slices.ContainsFunc(list, func(e entry) bool { return e.figure == text }) {
-				note(text)
-			}
-		} else if !slices.Contains(figures, s.figure) {
+		if !s.isMark() && !slices.Contains(figures, s.figure) {
 			figures = append(figures, s.figure)
 		}
+	}
+	if len(figures) == 0 && e.note != "" {
+		return []entry{e}
 	}
 	for _, f := range figures {
 		ours, theirs, bare := o.values(blumfeld, f), o.values(apacheKafka, f), o.values(bareLoop, f)
 		if o.kafkaOnce {
 			theirs = slices.Repeat(theirs, max(1, len(ours)))
 		}
-		e := entry{row: o.row, figure: f.cell(), ours: show(median(ours)), theirs: show(median(theirs)),
-			ratio: showRatios(ratios(ours, theirs)), measured: measured, kafka: kafka}
-		if len(bare) > 0 {
-			e.bare, e.toBare = show(median(bare)), showRatios(ratios(ours, bare))
-		}
+		e.figure, e.better = f.name, f.direction
+		e.ours, e.theirs, e.bare = rounded(median(ours)), rounded(median(theirs)), rounded(median(bare))
+		e.ratio, e.toBare = spreadOf(ratios(ours, theirs)), spreadOf(ratios(ours, bare))
 		list = append(list, e)
 	}
 	return list
@@ -100,7 +99,7 @@ func (o outcome) olderLines() string {
 		if s.broker == olderBlumfeld && !s.isMark() && !slices.Contains(seen, s.figure) {
 			seen = append(seen, s.figure)
 			ours, older := o.values(blumfeld, s.figure), o.values(olderBlumfeld, s.figure)
-			writeRow(&b, []string{o.row, s.cell(), show(median(ours)), show(median(older)), showRatios(ratios(ours, older))})
+			writeRow(&b, []string{o.row, s.name, show(median(ours)), show(median(older)), spreadOf(ratios(ours, older)).String()})
 		}
 	}
 	return b.String()
@@ -129,11 +128,14 @@ func ratios(ours, theirs []float64) (list []float64) {
 // none is the text for a missing figure.
 const none = "–"
 
-// show formats a number with three significant digits. It always shows all digits of the
+// show formats a number for a reader.
+func show(v float64) string { return readable(rounded(v)) }
+
+// rounded formats a number with three significant digits. It always shows all digits of the
 // integer part, and at most three decimals.
-func show(v float64) string {
+func rounded(v float64) string {
 	if math.IsNaN(v) {
-		return none
+		return ""
 	}
 	digits := 0
 	for size := math.Abs(v); size < 100 && digits < 3; size *= 10 {
@@ -142,8 +144,16 @@ func show(v float64) string {
 	if v == math.Trunc(v) {
 		digits = 0
 	}
-	text := strconv.FormatFloat(v, 'f', digits, 64)
-	for at := len(text) - 3; digits == 0 && at > 0 && text[at-1] != '-'; at -= 3 {
+	return strconv.FormatFloat(v, 'f', digits, 64)
+}
+
+// readable separates the thousands of a rounded number.
+func readable(text string) string {
+	if text == "" {
+		return none
+	}
+	whole, _, _ := strings.Cut(text, ".")
+	for at := len(whole) - 3; at > 0 && text[at-1] != '-'; at -= 3 {
 		text = text[:at] + "," + text[at:]
 	}
 	return text
@@ -162,9 +172,16 @@ func median(values []float64) float64 {
 	return (sorted[n/2-1] + sorted[n/2]) / 2
 }
 
-func showRatios(list []float64) string {
-	if len(list) == 0 {
-		return none
+func spreadOf(ratios []float64) spread {
+	if len(ratios) == 0 {
+		return spread{}
 	}
-	return fmt.Sprintf("%s (%s–%s)", show(median(list)), show(slices.Min(list)), show(slices.Max(list)))
+	return spread{rounded(median(ratios)), rounded(slices.Min(ratios)), rounded(slices.Max(ratios))}
+}
+
+func (s spread) String() string {
+	if s.low == s.high {
+		return readable(s.median)
+	}
+	return fmt.Sprintf("%s (%s–%s)", readable(s.median), readable(s.low), readable(s.high))
 }

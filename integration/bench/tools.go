@@ -22,8 +22,7 @@ const recordBytes = 1 << 10
 func toolRows() []row {
 	const set = "tools"
 	return []row{
-		{set: set, fills: true, name: "kafka-producer-perf-test, 1 KiB records, default batches", run: onTopic(false, producerPerf),
-			highlights: []highlight{{"Kafka's Java producer in a new JVM, MB/s", throughput}}},
+		{set: set, fills: true, name: "kafka-producer-perf-test, 1 KiB records, default batches", run: onTopic(false, producerPerf)},
 		{set: set, fills: true, name: "kafka-consumer-perf-test, from the beginning", run: onTopic(true, consumerPerf)},
 		{set: set, name: "kafka-e2e-latency, one message of 100 B at a time, acks=all", run: onTopic(false, endToEndTool)},
 	}
