@@ -23,7 +23,7 @@ var allowed = map[string][]string{
 	"cli/container":            {"broker/config", "broker/kafkadir", "security/jaas", "security/sasl"},                                                                                                                                                                                                                                                                                       // kafkadir reads the node id of existing data
 	"broker":                   {"broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/wire", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota"},
 	"compat/security":          {"compat/broker", "compat/kafka", "compat/report", "integration/process"},
-	"cli/secure":               {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "logstore/vfs", "security/certs", "security/jaas", "security/sasl"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
+	"cli/secure":               {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "internal/atomicfile", "logstore/vfs", "security/certs", "security/jaas", "security/sasl"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
 	"cli/access":               {"admin", "cli/call", "cli/terminal", "security/acl"},
 	"security/token":           {},
 	"security/oauth":           {"security/certs"},
@@ -36,8 +36,8 @@ var allowed = map[string][]string{
 	"broker/coordinators":      {"broker/api", "broker/config", "broker/markers", "broker/offsetlog", "broker/peer", "broker/replica", "broker/settings", "broker/share/service", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "protocol/batch"},
 	"broker/health":            {"broker/config", "broker/peer"},
 	"broker/logdirs":           {"broker/config", "broker/inventory", "broker/kafkadir", "broker/replica", "broker/settings", "controller", "controller/metadata", "controller/store", "logstore", "logstore/vfs"},
-	"broker/metrics":           {"broker/door", "broker/peer", "broker/replica", "broker/server", "broker/share", "broker/share/leader", "broker/share/router", "controller", "controller/group", "controller/metadata", "controller/txn", "internal/version", "internal/wire", "logstore"},                                                                    // metrics only reads the numbers of these parts
-	"broker/repair":            {"broker/api", "broker/config", "broker/kafkadir", "broker/logdirs", "broker/network", "broker/replica", "broker/settings", "broker/share", "broker/share/state", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "logstore", "logstore/vfs", "protocol/batch", "security/acl"}, // api has the specifications of the internal topics
+	"broker/metrics":           {"broker/door", "broker/peer", "broker/replica", "broker/server", "broker/share", "broker/share/leader", "broker/share/router", "controller", "controller/group", "controller/metadata", "controller/txn", "internal/listoffsets", "internal/version", "internal/wire", "logstore"},                                                                   // metrics only reads the numbers of these parts
+	"broker/repair":            {"broker/api", "broker/config", "broker/kafkadir", "broker/logdirs", "broker/network", "broker/replica", "broker/settings", "broker/share", "broker/share/state", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "internal/atomicfile", "logstore", "logstore/vfs", "protocol/batch", "security/acl"}, // api has the specifications of the internal topics
 	"broker/server":            {"broker/api", "broker/config", "broker/door", "broker/network", "broker/replica", "broker/trace", "broker/web", "controller/metadata", "internal/private", "internal/wire", "protocol", "security/acl", "security/quota", "security/sasl"},
 	"broker/settings":          {"broker/api", "broker/config", "broker/fetcher", "broker/inventory", "broker/replica", "broker/share/deadletter", "broker/share/leader", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "logstore", "logstore/vfs", "protocol/batch"}, // settings returns the options of other packages; api has the rules of dynamic configurations
 	"broker/share/service":     {"broker/api", "broker/config", "broker/peer", "broker/replica", "broker/settings", "broker/share", "broker/share/coordinator", "broker/share/deadletter", "broker/share/leader", "broker/share/router", "controller", "controller/group", "controller/metadata", "protocol/batch"},
@@ -46,26 +46,26 @@ var allowed = map[string][]string{
 	"internal/background":      {},
 	"internal/histogram":       {},
 	"internal/version":         {},
-	"broker/api":               {"broker/config", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/private", "internal/version", "internal/wire", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
+	"broker/api":               {"broker/config", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/listoffsets", "internal/private", "internal/version", "internal/wire", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
 	"broker/replica":           {"broker/replica/follow", "broker/replica/isr", "controller/metadata", "logstore", "protocol/batch"},
 	"broker/offsetlog":         {"broker/replica", "controller/group", "controller/metadata", "logstore", "protocol/batch"},                        // offsetlog stores the committed offsets of groups in partitions
 	"broker/markers":           {"broker/peer", "broker/replica", "controller/group", "controller/metadata", "controller/store", "controller/txn"}, // markers writes the end of a transaction to partitions and groups
 	"broker/config":            {"internal/textfile", "security/acl", "security/certs", "security/jaas", "security/login", "security/oauth", "security/quota", "security/sasl", "security/token"},
 	"broker/config/provider":   {"broker/config"}, // apart from config, which reads no files: only cli may resolve placeholders
 	"broker/network":           {},
-	"broker/fetcher":           {"broker/config", "broker/peer", "broker/replica", "broker/throttle", "controller/metadata"},                                                                                        // fetcher copies records from leaders to followers: the package replica has the followers, metadata names the leaders, and peer has the connections; config declares the property that throttles a follower
-	"broker/search":            {"broker/replica", "logstore", "protocol/batch", "schema", "schema/codec"},                                                                                                          // search reads the batches of partitions like a consumer
-	"broker/share":             {},                                                                                                                                                                                  // share owns the rules by which the members of a share group get records; it uses no logs and no clock
-	"broker/share/state":       {"broker/share", "protocol/batch"},                                                                                                                                                  // state owns the state of share partitions, and the format of the records that store it; it uses no logs and no clock
-	"broker/share/deadletter":  {"broker/replica", "broker/share", "protocol/batch"},                                                                                                                                // deadletter copies records from the log to the dead letter topic
-	"broker/share/router":      {"broker/share", "broker/share/coordinator", "broker/share/state"},                                                                                                                  // router finds the coordinator that stores the state of a share partition. If this coordinator runs in the same broker, router calls it without the network
-	"broker/share/coordinator": {"broker/replica", "broker/share", "broker/share/state", "controller/metadata", "controller/shard", "logstore", "protocol/batch"},                                                   // coordinator stores the states of share partitions in the topic __share_group_state; shard has the loop that all coordinators use
-	"broker/throttle":          {},                                                                                                                                                                                  // throttle owns the limits for the copying of replicas; leaders and followers both need them
-	"broker/peer":              {"broker/network", "controller/metadata", "internal/private", "internal/wire", "protocol", "security/certs"},                                                                        // peer owns the connections to other nodes, whose addresses are in the metadata
-	"broker/console":           {"admin", "admin/jsonl", "broker/console/internals", "broker/peer", "broker/search", "broker/trace", "protocol/batch", "schema", "schema/codec", "schema/registry", "security/acl"}, // console shows a cluster in a browser. It is a Kafka client: it asks through admin, dials through peer, and reads record batches. Only its search reads the log of the broker, and its schemas are those of the broker's registry
-	"broker/web":               {"security/acl", "security/sasl"},                                                                                                                                                   // web answers HTTP requests; the package broker gives it the state of the node
+	"broker/fetcher":           {"broker/config", "broker/peer", "broker/replica", "broker/throttle", "controller/metadata"},                                                                                                                     // fetcher copies records from leaders to followers: the package replica has the followers, metadata names the leaders, and peer has the connections; config declares the property that throttles a follower
+	"broker/search":            {"broker/internal/committed", "broker/replica", "logstore", "protocol/batch", "schema", "schema/codec"},                                                                                                          // search reads the batches of partitions like a consumer
+	"broker/share":             {},                                                                                                                                                                                                               // share owns the rules by which the members of a share group get records; it uses no logs and no clock
+	"broker/share/state":       {"broker/share", "protocol/batch"},                                                                                                                                                                               // state owns the state of share partitions, and the format of the records that store it; it uses no logs and no clock
+	"broker/share/deadletter":  {"broker/replica", "broker/share", "protocol/batch"},                                                                                                                                                             // deadletter copies records from the log to the dead letter topic
+	"broker/share/router":      {"broker/share", "broker/share/coordinator", "broker/share/state"},                                                                                                                                               // router finds the coordinator that stores the state of a share partition. If this coordinator runs in the same broker, router calls it without the network
+	"broker/share/coordinator": {"broker/replica", "broker/share", "broker/share/state", "controller/metadata", "controller/shard", "logstore", "protocol/batch"},                                                                                // coordinator stores the states of share partitions in the topic __share_group_state; shard has the loop that all coordinators use
+	"broker/throttle":          {},                                                                                                                                                                                                               // throttle owns the limits for the copying of replicas; leaders and followers both need them
+	"broker/peer":              {"broker/network", "controller/metadata", "internal/private", "internal/wire", "protocol", "security/certs"},                                                                                                     // peer owns the connections to other nodes, whose addresses are in the metadata
+	"broker/console":           {"admin", "admin/jsonl", "broker/console/internals", "broker/internal/committed", "broker/peer", "broker/search", "broker/trace", "protocol/batch", "schema", "schema/codec", "schema/registry", "security/acl"}, // console shows a cluster in a browser. It is a Kafka client: it asks through admin, dials through peer, and reads record batches. Only its search reads the log of the broker, and its schemas are those of the broker's registry
+	"broker/web":               {"security/acl", "security/sasl"},                                                                                                                                                                                // web answers HTTP requests; the package broker gives it the state of the node
 	// leader gives the records of logs to the members of share groups. sharetest has a store in memory for the tests of other packages.
-	"broker/share/leader":    {"broker/replica", "broker/share", "broker/share/deadletter", "logstore", "protocol/batch"},
+	"broker/share/leader":    {"broker/internal/committed", "broker/replica", "broker/share", "broker/share/deadletter", "logstore", "protocol/batch"},
 	"broker/share/sharetest": {"broker/share"},
 	// kafkadir reads the log directories of Apache Kafka. These directories have the same
 	// batch format and the same internal topics as Blumfeld's directories.
@@ -80,7 +80,7 @@ var allowed = map[string][]string{
 	"schema":                   {"schema/avro", "schema/codec", "schema/jsonschema", "schema/protobuf"},
 	"schema/registry":          {"schema"},
 	"broker/registry":          {"broker/config", "broker/peer", "broker/registry/journal", "broker/registry/rest", "broker/registry/validate", "broker/replica", "controller", "controller/metadata", "controller/store", "internal/private", "internal/wire", "protocol", "protocol/batch", "schema", "schema/registry", "security/acl"},
-	"broker/registry/journal":  {"broker/replica", "controller", "controller/metadata", "logstore", "protocol/batch"},
+	"broker/registry/journal":  {"broker/internal/committed", "broker/replica", "controller", "controller/metadata", "logstore", "protocol/batch"},
 	"broker/registry/validate": {"broker/config", "protocol/batch", "schema", "schema/codec"},
 	"broker/registry/rest":     {"schema/registry"},
 	"schema/codec":             {},
@@ -93,7 +93,7 @@ var allowed = map[string][]string{
 	"admin/jsonl":              {},                                     // the commands and the console write records in one form
 
 	// admin owns what the console and the commands ask of a cluster. It is a Kafka client, so it knows no part of the broker.
-	"admin": {"admin/placement", "protocol", "security/acl"},
+	"admin": {"admin/placement", "internal/listoffsets", "protocol", "security/acl"},
 	// balance runs on the active controller. It shares the pure planner with the commands, so both see the same plan.
 	"broker/balance": {"admin/placement", "broker/config", "broker/peer", "controller", "controller/metadata"},
 
@@ -104,14 +104,14 @@ var allowed = map[string][]string{
 	"cli/terminal":      {},
 	"cli/group":         {"admin", "cli/call", "cli/terminal"},
 	"cli/topic":         {"admin", "broker/config", "cli/call", "cli/terminal"}, // config reads the format of --topic
-	"cli/records":       {"admin", "admin/jsonl", "cli/call", "cli/schemas", "cli/terminal"},
+	"cli/records":       {"admin", "admin/jsonl", "cli/call", "cli/schemas", "cli/terminal", "internal/listoffsets"},
 	"cli/kafkatools":    {"admin", "cli/call", "cli/records", "cli/terminal", "internal/version"}, // Kafka's console tools are other flags for produce and consume
 
 	"controller":                 {"controller/liveness", "controller/metadata", "controller/store", "internal/wire", "security/acl", "security/quota", "security/sasl", "security/token"}, // controller creates topics, elects leaders and changes configurations
 	"controller/metadata":        {"controller/store", "security/acl", "security/quota", "security/sasl", "security/token"},                                                                // metadata owns the metadata in memory, and its keys and values in the store
 	"controller/store":           {},                                                                                                                                                       // store owns the Store interface and a store in memory
 	"controller/store/storetest": {"controller/store"},                                                                                                                                     // storetest owns the tests that every Store passes
-	"controller/etcd":            {"controller/etcd/kv", "controller/store"},
+	"controller/etcd":            {"controller/etcd/kv", "controller/store", "internal/atomicfile"},
 	"controller/etcd/kv":         {"controller/store"},                       // kv owns the requests for etcd that all stores in the cluster send
 	"controller/etcd/remote":     {"controller/etcd/kv", "controller/store"}, // remote owns the connections to the voters, for nodes that are not voters; only voters store the metadata
 	"controller/group":           {"controller/group/assignor", "controller/group/classic", "controller/group/consumer", "controller/group/membership", "controller/group/share", "controller/group/streams", "controller/shard", "controller/store"},
@@ -132,6 +132,11 @@ var allowed = map[string][]string{
 	"internal/private": {"internal/wire", "protocol", "security/acl"},
 	"internal/wire":    {},
 
+	// Each of these has one rule that several packages need.
+	"broker/internal/committed": {"logstore", "protocol/batch"}, // logstore has the type of an aborted transaction
+	"internal/atomicfile":       {},
+	"internal/listoffsets":      {},
+
 	// security has the rules and formats that brokers and commands share. Its packages know neither.
 	"security/acl":       {},
 	"security/certs":     {},
@@ -146,7 +151,7 @@ var allowed = map[string][]string{
 	"logstore/index":      {"logstore/vfs", "protocol/batch"}, // an index is too large for memory, so it reads and writes its file itself
 	"logstore/producer":   {"protocol/batch"},                 // producer derives its state from batches; it uses no files
 	"logstore/compact":    {"protocol/batch"},                 // compact owns the rules of compaction; it uses no files
-	"logstore/vfs":        {},
+	"logstore/vfs":        {"internal/atomicfile"},
 	"protocol":            {"internal/wire"},
 	"protocol/batch":      {},
 	"protocol/layoutgen":  {}, // layoutgen runs in go generate
