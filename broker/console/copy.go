@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,8 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"blumfeld/broker/internal/committed"
 	"blumfeld/protocol/batch"
 )
 
@@ -77,7 +75,7 @@ func (c *copier) step(ctx context.Context, from *partition, end int64) error {
 	if err != nil {
 		return err
 	}
-	begin, read, aborted := c.next, c.next, newAborted(fetched.AbortedTransactions)
+	begin, read, filter := c.next, c.next, committed.NewFetchFilter(fetched.AbortedTransactions)
 	for rest := fetched.RecordBatches; read < end; {
 		var b batch.Batch
 		b, rest, err = batch.Next(rest)
@@ -87,7 +85,7 @@ func (c *copier) step(ctx context.Context, from *partition, end int64) error {
 		if err == nil {
 			err = b.Validate()
 		}
-		if err == nil && !aborted.has(b) {
+		if err == nil && filter.Shows(b) {
 			err = c.addBatch(ctx, b, begin, end)
 		}
 		if err != nil {
@@ -158,33 +156,4 @@ func (c *copier) flush(ctx context.Context, next int64) error {
 	clear(c.waiting)
 	c.bytes, c.keyless, c.next, c.beyond = 0, nil, next, 0
 	return nil
-}
-
-// aborted finds the batches of a Fetch response that a consumer with isolation.level=read_committed does not return.
-type aborted struct {
-	transactions []kmsg.FetchResponseTopicPartitionAbortedTransaction // that begin after the previous batch, sorted by their first offset
-	producers    map[int64]bool                                       // the producers whose current transaction is aborted
-}
-
-func newAborted(transactions []kmsg.FetchResponseTopicPartitionAbortedTransaction) *aborted {
-	slices.SortFunc(transactions, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
-		return cmp.Compare(a.FirstOffset, b.FirstOffset)
-	})
-	return &aborted{transactions, make(map[int64]bool)}
-}
-
-// has reports whether the batch belongs to an aborted transaction, or has control records. Call it for each batch of the response, in their
-// order.
-func (a *aborted) has(b batch.Batch) bool {
-	for len(a.transactions) > 0 && a.transactions[0].FirstOffset <= b.LastOffset() {
-		a.producers[a.transactions[0].ProducerID] = true
-		a.transactions = a.transactions[1:]
-	}
-	if b.IsControl() {
-		if kind, empty, err := b.ControlType(); err == nil && !empty && kind == batch.Abort {
-			delete(a.producers, b.ProducerID())
-		}
-		return true
-	}
-	return b.IsTransactional() && a.producers[b.ProducerID()]
 }

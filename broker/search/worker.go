@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"blumfeld/broker/internal/committed"
 	"blumfeld/broker/replica"
 	"blumfeld/logstore"
 	"blumfeld/protocol/batch"
@@ -134,6 +134,7 @@ func (w *worker) read(ctx context.Context, p *replica.Partition, offset int64) (
 
 // searchBatches searches the batches in w.buf that belong to the chunk. It returns the next offset to read.
 func (w *worker) searchBatches(ctx context.Context, c *chunk, aborted []logstore.AbortedTxn) (next int64, err error) {
+	visible := committed.NewFilter(aborted)
 	for unread := w.buf; len(unread) > 0; {
 		var b batch.Batch
 		if b, unread, err = batch.Next(unread); err != nil {
@@ -143,8 +144,7 @@ func (w *worker) searchBatches(ctx context.Context, c *chunk, aborted []logstore
 			return c.end, nil
 		}
 		next = b.LastOffset() + 1
-		var hidden bool
-		if aborted, hidden = isHidden(b, aborted); hidden {
+		if !visible.Shows(b) {
 			continue
 		}
 		if err := w.searchBatch(ctx, c, b); err != nil {
@@ -152,21 +152,6 @@ func (w *worker) searchBatches(ctx context.Context, c *chunk, aborted []logstore
 		}
 	}
 	return next, nil
-}
-
-// isHidden reports whether consumers skip a batch, because it has control records or belongs to an aborted transaction. A
-// marker ends its transaction, so isHidden removes the transaction from the list.
-func isHidden(b batch.Batch, aborted []logstore.AbortedTxn) ([]logstore.AbortedTxn, bool) {
-	if !b.IsTransactional() {
-		return aborted, b.IsControl()
-	}
-	i := slices.IndexFunc(aborted, func(t logstore.AbortedTxn) bool {
-		return t.ProducerID == b.ProducerID() && t.FirstOffset <= b.BaseOffset()
-	})
-	if i >= 0 && b.IsControl() {
-		aborted = slices.Delete(aborted, i, i+1)
-	}
-	return aborted, i >= 0 || b.IsControl()
 }
 
 // searchBatch first searches the decompressed batch as a whole. It decodes the records only if the filter says that the batch

@@ -3,12 +3,11 @@ package journal
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"blumfeld/broker/internal/committed"
 	"blumfeld/broker/replica"
-	"blumfeld/logstore"
 	"blumfeld/protocol/batch"
 )
 
@@ -112,7 +111,7 @@ func read(p *replica.Partition, term Term, from Position) (Page, error) {
 	if len(stored) == 0 { // compaction can have removed the last records
 		page.Next.Offset = max(from.Offset, got.Offsets.LastStable)
 	}
-	if err := page.take(stored, got.Slice.Aborted); err != nil {
+	if err := page.take(stored, committed.NewFilter(got.Slice.Aborted)); err != nil {
 		return Page{}, err
 	}
 	page.More = page.Next.Offset < got.Offsets.LastStable
@@ -120,7 +119,7 @@ func read(p *replica.Partition, term Term, from Position) (Page, error) {
 }
 
 // take keeps the batches that a consumer with read_committed would see. A mirror can write with transactions. It overwrites `stored`.
-func (p *Page) take(stored []byte, aborted []logstore.AbortedTxn) error {
+func (p *Page) take(stored []byte, filter committed.Filter) error {
 	p.Batches = stored[:0]
 	for len(stored) > 0 {
 		b, rest, err := batch.Next(stored)
@@ -128,13 +127,7 @@ func (p *Page) take(stored []byte, aborted []logstore.AbortedTxn) error {
 			return err
 		}
 		stored, p.Next.Offset, p.Next.BatchEpoch = rest, b.LastOffset()+1, b.LeaderEpoch()
-		begun := func(t logstore.AbortedTxn) bool {
-			return t.ProducerID == b.ProducerID() && t.FirstOffset <= b.LastOffset()
-		}
-		switch {
-		case b.IsControl():
-			aborted = slices.DeleteFunc(aborted, begun)
-		case !b.IsTransactional() || !slices.ContainsFunc(aborted, begun):
+		if filter.Shows(b) {
 			p.Batches = append(p.Batches, b...)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"blumfeld/broker/internal/committed"
 	"blumfeld/broker/replica"
 	"blumfeld/broker/share"
 	"blumfeld/protocol/batch"
@@ -109,7 +110,7 @@ func (p *Partition) acquire(a *share.Acquisition, s *replica.Slice) error {
 	buf := headers.Get().(*[headerBytes]byte)
 	defer headers.Put(buf)
 	h := headerReader{s: *s, buf: buf[:0]}
-	aborted := newAbortedTxns(s.Aborted)
+	filter := committed.NewFilter(s.Aborted)
 	from, to := -1, 0 // the range of the Slice that has records for the member
 	for more := true; more && h.pos < s.Len(); {
 		at := h.pos
@@ -120,7 +121,7 @@ func (p *Partition) acquire(a *share.Acquisition, s *replica.Slice) error {
 		if err != nil {
 			return err
 		}
-		skip := aborted.contain(b)
+		skip := filter.Aborted(b)
 		p.mu.Lock()
 		if p.err != nil {
 			p.mu.Unlock()
