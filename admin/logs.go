@@ -4,12 +4,14 @@ import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/internal/listoffsets"
 )
 
 // Timestamps with a special meaning for ListOffsets.
 const (
-	Latest   = -1 // the end of a partition
-	Earliest = -2 // its start
+	Latest   = listoffsets.Latest   // the end of a partition
+	Earliest = listoffsets.Earliest // its start
 )
 
 // AddOffsets sets the start and the end of all partitions.
@@ -33,30 +35,17 @@ func (c *Client) ListOffsets(ctx context.Context, topics []*Topic, timestamp int
 	requests := make(map[int32]kmsg.Request)
 	for _, t := range topics {
 		for _, p := range t.Partitions {
-			if p.Leader < 0 {
-				continue
+			if p.Leader >= 0 {
+				in, _ := requests[p.Leader].(*kmsg.ListOffsetsRequest)
+				requests[p.Leader] = listoffsets.Add(in, t.Name, p.ID, timestamp)
 			}
-			in, _ := requests[p.Leader].(*kmsg.ListOffsetsRequest)
-			if in == nil {
-				in = kmsg.NewPtrListOffsetsRequest()
-				requests[p.Leader] = in
-			}
-			if n := len(in.Topics); n == 0 || in.Topics[n-1].Topic != t.Name {
-				in.Topics = append(in.Topics, kmsg.ListOffsetsRequestTopic{Topic: t.Name})
-			}
-			asked := kmsg.NewListOffsetsRequestTopicPartition()
-			asked.Partition, asked.Timestamp = p.ID, timestamp
-			last := &in.Topics[len(in.Topics)-1]
-			last.Partitions = append(last.Partitions, asked)
 		}
 	}
 	found := make(map[Place]int64)
 	for _, out := range askEach[*kmsg.ListOffsetsResponse](ctx, c, requests) {
-		for _, t := range out.Topics {
-			for _, p := range t.Partitions {
-				if !c.lacks(p.ErrorCode, "partition %d of the topic %s", p.Partition, t.Topic) {
-					found[Place{t.Topic, p.Partition}] = p.Offset
-				}
+		for _, p := range listoffsets.Answers(out) {
+			if !c.lacks(p.ErrorCode, "partition %d of the topic %s", p.Partition, p.Topic) {
+				found[Place{p.Topic, p.Partition}] = p.Offset
 			}
 		}
 	}

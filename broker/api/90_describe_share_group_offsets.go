@@ -13,6 +13,7 @@ import (
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/router"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/listoffsets"
 	"blumfeld/security/acl"
 )
 
@@ -142,20 +143,17 @@ func describeShareOffset(ctx context.Context, d *Deps, topic string, p *kmsg.Des
 // endOffset returns the end offset that a consumer would get for a partition. If another broker leads the partition, endOffset asks the
 // leader.
 func (d *Deps) endOffset(ctx context.Context, topic string, partition int32) (int64, error) {
-	in := kmsg.NewPtrListOffsetsRequest()
-	in.Version, in.ReplicaID = 7, consumerReplica
-	ask := kmsg.NewListOffsetsRequestTopicPartition()
-	ask.Partition, ask.Timestamp = partition, latestTimestamp
+	in := listoffsets.Add(nil, topic, partition, listoffsets.Latest)
+	in.Version = 7
 	t, ok := d.Partitions.Image().Topic(topic)
 	if !ok || !hasPartition(t, partition) {
 		return -1, kerr.UnknownTopicOrPartition
 	}
 	leader := t.Partitions[partition].Leader
 	if d.AskLeader == nil || leader == d.NodeID {
-		found, err := listOffset(d, in.Version, in, topic, ask)
+		found, err := listOffset(d, in.Version, in, topic, in.Topics[0].Partitions[0])
 		return found.offset, err
 	}
-	in.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{ask}}}
 	out, err := d.AskLeader(ctx, leader, in)
 	if err != nil || len(out.Topics) != 1 || len(out.Topics[0].Partitions) != 1 {
 		return -1, kerr.NotLeaderForPartition

@@ -2,6 +2,7 @@ package metrics
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"blumfeld/broker/share/router"
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/listoffsets"
 )
 
 // The coordinator of a group computes its lag. It asks each other leader once in a scrape, for all groups together.
@@ -117,8 +119,8 @@ func (m Collector) askShareOffsets(ctx context.Context, image *metadata.Image, g
 // ends returns the high watermarks of the partitions whose leaders answer before ctx ends.
 func (m Collector) ends(ctx context.Context, image *metadata.Image, wanted map[group.TopicPartition]struct{}) map[group.TopicPartition]int64 {
 	ends := make(map[group.TopicPartition]int64, len(wanted))
-	elsewhere := make(map[int32]map[string][]int32) // by leader and topic
-	for tp := range wanted {
+	elsewhere := make(map[int32]*kmsg.ListOffsetsRequest) // by leader
+	for _, tp := range slices.SortedFunc(maps.Keys(wanted), func(a, b group.TopicPartition) int { return strings.Compare(a.Topic, b.Topic) }) {
 		t, ok := image.Topic(tp.Topic)
 		if !ok || tp.Partition < 0 || int(tp.Partition) >= len(t.Partitions) {
 			continue
@@ -128,45 +130,27 @@ func (m Collector) ends(ctx context.Context, image *metadata.Image, wanted map[g
 				ends[tp] = p.Log().Offsets().HighWatermark
 			}
 		} else if leader >= 0 {
-			if elsewhere[leader] == nil {
-				elsewhere[leader] = make(map[string][]int32)
-			}
-			elsewhere[leader][tp.Topic] = append(elsewhere[leader][tp.Topic], tp.Partition)
+			elsewhere[leader] = listoffsets.Add(elsewhere[leader], tp.Topic, tp.Partition, listoffsets.Latest)
 		}
 	}
 	var mu sync.Mutex
 	var asking sync.WaitGroup
-	for leader, topics := range elsewhere {
+	for leader, in := range elsewhere {
+		in.Version = 7
 		asking.Go(func() {
-			out, err := m.Others.Ask(ctx, leader, peer.LagLane, latestOffsets(topics), 1)
+			out, err := m.Others.Ask(ctx, leader, peer.LagLane, in, 1)
 			if err != nil {
 				return
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			for _, t := range out.Body.(*kmsg.ListOffsetsResponse).Topics { // not released, because `ends` keeps the names
-				for _, p := range t.Partitions {
-					if p.ErrorCode == 0 {
-						ends[group.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Offset
-					}
+			for _, p := range listoffsets.Answers(out.Body.(*kmsg.ListOffsetsResponse)) { // not released, because `ends` keeps the names
+				if p.ErrorCode == 0 {
+					ends[group.TopicPartition{Topic: p.Topic, Partition: p.Partition}] = p.Offset
 				}
 			}
 		})
 	}
 	asking.Wait()
 	return ends
-}
-
-// latestOffsets returns the request with which a consumer asks for the ends of partitions.
-func latestOffsets(topics map[string][]int32) *kmsg.ListOffsetsRequest {
-	in := kmsg.NewPtrListOffsetsRequest()
-	in.Version, in.ReplicaID = 7, -1
-	for topic, partitions := range topics {
-		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
-		for _, id := range partitions {
-			t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: id, CurrentLeaderEpoch: -1, Timestamp: -1})
-		}
-		in.Topics = append(in.Topics, t)
-	}
-	return in
 }

@@ -19,6 +19,7 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/internal/backoff"
+	"blumfeld/internal/listoffsets"
 )
 
 const (
@@ -335,11 +336,11 @@ func (s *consumption) warnOfOpenTransactions(ctx context.Context) {
 	}
 	partitions, all := slices.Sorted(maps.Keys(s.starts)), *s.topic
 	all.committed = false
-	ends, err := all.offsets(ctx, partitions, latest)
+	ends, err := all.offsets(ctx, partitions, listoffsets.Latest)
 	if err != nil {
 		return
 	}
-	stable, err := s.topic.offsets(ctx, partitions, latest)
+	stable, err := s.topic.offsets(ctx, partitions, listoffsets.Latest)
 	for _, p := range partitions {
 		if err == nil && stable[p] < ends[p] && stable[p] == s.starts[p].end {
 			s.Call.Notef("An open transaction hides partition %d from offset %d on. --uncommitted shows the rest.\n", p, stable[p])

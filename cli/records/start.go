@@ -8,6 +8,7 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/cli/call"
+	"blumfeld/internal/listoffsets"
 )
 
 // Start is the place in each partition at which a consumer begins. At most one field is set. The zero value is the oldest record.
@@ -32,11 +33,11 @@ type span struct{ next, end int64 }
 
 // spans returns for each partition the offsets from the start to the present end of the log.
 func (s Start) spans(ctx context.Context, t *topic, partitions []int32) (map[int32]span, error) {
-	firsts, err := t.offsets(ctx, partitions, earliest)
+	firsts, err := t.offsets(ctx, partitions, listoffsets.Earliest)
 	if err != nil {
 		return nil, err
 	}
-	ends, err := t.offsets(ctx, partitions, latest)
+	ends, err := t.offsets(ctx, partitions, listoffsets.Latest)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/internal/backoff"
+	"blumfeld/internal/listoffsets"
 )
 
 // Retry calls f until it succeeds, until a broker refuses for good, or until the timeout.
@@ -45,12 +46,6 @@ func isFinal(err error) bool {
 }
 
 var errNoTopic = errors.New("does not exist")
-
-// The timestamps with which ListOffsets asks for the ends of a log.
-const (
-	latest   = -1
-	earliest = -2
-)
 
 // topic asks the brokers about one topic. It belongs to one goroutine.
 type topic struct {
@@ -151,22 +146,18 @@ func (t *topic) offsets(ctx context.Context, partitions []int32, timestamp int64
 	return found, Retry(ctx, t.timeout, func(ctx context.Context) error {
 		in := kmsg.NewPtrListOffsetsRequest()
 		in.IsolationLevel, _ = t.isolation()
-		in.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: t.name}}
 		for _, p := range partitions {
-			in.Topics[0].Partitions = append(in.Topics[0].Partitions,
-				kmsg.ListOffsetsRequestTopicPartition{Partition: p, CurrentLeaderEpoch: -1, Timestamp: timestamp, MaxNumOffsets: 1})
+			in = listoffsets.Add(in, t.name, p, timestamp)
 		}
 		out, err := in.RequestWith(ctx, t.client)
 		if err != nil {
 			return fmt.Errorf("the offsets of %q: %w", t.name, err)
 		}
-		for _, answer := range out.Topics {
-			for _, p := range answer.Partitions {
-				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-					return fmt.Errorf("partition %d: %w", p.Partition, err)
-				}
-				found[p.Partition] = p.Offset
+		for _, p := range listoffsets.Answers(out) {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return fmt.Errorf("partition %d: %w", p.Partition, err)
 			}
+			found[p.Partition] = p.Offset
 		}
 		if len(found) != len(partitions) {
 			return fmt.Errorf("the brokers have sent offsets for %d of %d partitions", len(found), len(partitions))
@@ -207,7 +198,7 @@ func (t *topic) fetch(ctx context.Context, partition int32, from int64) (records
 		return err
 	})
 	if errors.Is(err, kerr.OffsetOutOfRange) { // retention may have deleted the records in the meantime
-		if starts, err := t.offsets(ctx, []int32{partition}, earliest); err == nil && starts[partition] > from {
+		if starts, err := t.offsets(ctx, []int32{partition}, listoffsets.Earliest); err == nil && starts[partition] > from {
 			return nil, starts[partition], nil
 		}
 	}

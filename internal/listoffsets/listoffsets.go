@@ -1,0 +1,43 @@
+// Package listoffsets owns the client's side of ListOffsets: it builds the requests of a consumer, and reads the responses. It must not know how
+// they travel, or when to ask again: a command and a broker differ in both.
+package listoffsets
+
+import "github.com/twmb/franz-go/pkg/kmsg"
+
+// Timestamps with a special meaning.
+const (
+	Latest   = -1 // the end of a partition
+	Earliest = -2 // its start
+)
+
+// Add asks for the first offset of a partition that is not older than the timestamp. Like append, it begins a request if `in` is nil. Add the
+// partitions of a topic one after the other.
+func Add(in *kmsg.ListOffsetsRequest, topic string, partition int32, timestamp int64) *kmsg.ListOffsetsRequest {
+	if in == nil {
+		in = kmsg.NewPtrListOffsetsRequest()
+	}
+	if n := len(in.Topics); n == 0 || in.Topics[n-1].Topic != topic {
+		in.Topics = append(in.Topics, kmsg.ListOffsetsRequestTopic{Topic: topic})
+	}
+	p := kmsg.NewListOffsetsRequestTopicPartition()
+	p.Partition, p.Timestamp = partition, timestamp
+	last := &in.Topics[len(in.Topics)-1]
+	last.Partitions = append(last.Partitions, p)
+	return in
+}
+
+// Answer is the answer for one partition. Its offset is -1 if all records are older than the timestamp.
+type Answer struct {
+	Topic string
+	kmsg.ListOffsetsResponseTopicPartition
+}
+
+// Answers returns the partitions of a response.
+func Answers(out *kmsg.ListOffsetsResponse) (all []Answer) {
+	for _, t := range out.Topics {
+		for _, p := range t.Partitions {
+			all = append(all, Answer{t.Topic, p})
+		}
+	}
+	return all
+}
