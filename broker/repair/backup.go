@@ -13,29 +13,26 @@ import (
 
 	"blumfeld/broker/logdirs"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/atomicfile"
 )
 
 // Backup writes the metadata of a running or stopped broker to a file. When Backup returns nil, the file is complete
 // and on disk. If Backup fails, it leaves an existing file unchanged.
 func Backup(ctx context.Context, o Options, file string, out io.Writer) error {
-	tmp, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".*.tmp")
+	tmp, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".*"+atomicfile.Suffix) // two backups can run at once
 	if err != nil {
 		return err
 	}
 	defer os.Remove(tmp.Name()) // has no effect after the rename
-	defer tmp.Close()
-	if err := o.writeBackup(ctx, tmp); err != nil {
+	var keys int
+	err = atomicfile.ReplaceWith(atomicfile.Private{}, file, tmp.Name(), tmp, func() (err error) {
+		if err = o.writeBackup(ctx, tmp); err == nil {
+			keys, err = checkBackup(ctx, tmp)
+		}
 		return err
-	}
-	keys, err := checkBackup(ctx, tmp)
+	})
 	if err == nil {
-		err = tmp.Sync()
-	}
-	if err == nil {
-		err = os.Rename(tmp.Name(), file)
-	}
-	if err == nil {
-		err = syncDir(filepath.Dir(file))
+		err = atomicfile.SyncDir(filepath.Dir(file))
 	}
 	if err != nil {
 		return err
@@ -79,15 +76,6 @@ func checkBackup(ctx context.Context, file *os.File) (keys int, err error) {
 		return 0, err
 	}
 	return metadata.ReadBackup(ctx, bufio.NewReader(file), nil)
-}
-
-func syncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
 }
 
 // Restore fills an empty metadata store from a backup. Like Recover, it also reads the logs, which can be newer than

@@ -16,6 +16,7 @@ import (
 	"blumfeld/broker/logdirs"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/atomicfile"
 	"blumfeld/internal/background"
 	"blumfeld/internal/backoff"
 	"blumfeld/logstore/vfs"
@@ -169,18 +170,9 @@ func (s *Site) write(name, text string) error {
 	if old, err := os.ReadFile(path); err == nil && string(old) == text {
 		return nil
 	}
-	if err := os.WriteFile(path+".tmp", []byte(text), 0o600); err != nil {
+	// The temporary file keeps this mode. vfs would create one that everybody can open.
+	if err := os.WriteFile(path+atomicfile.Suffix, nil, 0o600); err != nil {
 		return err
 	}
-	f, err := s.files.Open(path + ".tmp")
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(path+".tmp", path); err != nil {
-		return err
-	}
-	return s.files.SyncDir(filepath.Dir(path))
+	return vfs.WriteFileAtomic(s.files, filepath.Dir(path), path, []byte(text))
 }

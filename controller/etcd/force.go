@@ -26,6 +26,7 @@ import (
 	"go.uber.org/zap"
 
 	"blumfeld/controller/store"
+	"blumfeld/internal/atomicfile"
 	"blumfeld/internal/backoff"
 )
 
@@ -91,7 +92,7 @@ func Force(ctx context.Context, o ForceOptions) (kept string, err error) {
 	if err := os.Rename(datadir.ToMemberDir(work), datadir.ToMemberDir(o.Dir)); err != nil {
 		return "", err
 	}
-	return kept, cmp.Or(syncDir(o.Dir), os.RemoveAll(work))
+	return kept, cmp.Or(atomicfile.SyncDir(o.Dir), os.RemoveAll(work))
 }
 
 func examine(dir string) (id *identity, me Survivor, err error) {
@@ -187,7 +188,7 @@ func (o ForceOptions) build(ctx context.Context, work string, old *identity, me 
 	id := identity{Directory: crand.Text(), Voters: []Voter{me.Voter}, Revision: revision}
 	id.Origin = grownCluster(me.Voter, id.Directory)
 	id.Origin.Replaces = append(old.Origin.Replaces, old.Origin.Cluster)
-	return cmp.Or(syncDir(datadir.ToSnapDir(work)), id.write(work))
+	return cmp.Or(atomicfile.SyncDir(datadir.ToSnapDir(work)), id.write(work))
 }
 
 // replay applies the whole log to the database, and returns its revision. A follower learns last that an entry is committed, so the

@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	crand "crypto/rand"
 	"encoding/json"
 	"errors"
@@ -13,9 +12,10 @@ import (
 	"strconv"
 	"strings"
 
-	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/storage/datadir"
+
+	"blumfeld/internal/atomicfile"
 )
 
 // identity identifies the disk of a voter. It is stored on this disk, and the other voters ask for it. A disk that
@@ -150,24 +150,8 @@ func (id *identity) write(dir string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
+	if err := atomicfile.Replace(atomicfile.Private{}, path, b); err != nil {
 		return err
 	}
-	_, err = f.Write(b)
-	if err = cmp.Or(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(path+".tmp", path); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(path))
-}
-
-func syncDir(dir string) error {
-	folder, err := fileutil.OpenDir(dir)
-	if err != nil {
-		return err
-	}
-	return cmp.Or(folder.Sync(), folder.Close())
+	return atomicfile.SyncDir(filepath.Dir(path))
 }

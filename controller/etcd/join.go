@@ -15,6 +15,8 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"google.golang.org/protobuf/proto"
+
+	"blumfeld/internal/atomicfile"
 )
 
 // A new member of a running cluster needs its own id and that of the cluster. NewServer would ask the other voters with its own dialer, and
@@ -71,7 +73,7 @@ func (r roster) createFiles(cfg config.ServerConfig) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(db.Close(), syncDir(cfg.SnapDir())); err != nil {
+	if err := cmp.Or(db.Close(), atomicfile.SyncDir(cfg.SnapDir())); err != nil {
 		return err
 	}
 	ids, err := proto.Marshal(&pb.Metadata{NodeID: new(uint64(r.own)), ClusterID: new(uint64(r.cluster))})

@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"blumfeld/controller/store"
+	"blumfeld/internal/atomicfile"
 )
 
 // maintenance keeps the memory and the files of the member small, and frees space when the database reaches its quota. One
@@ -124,7 +125,7 @@ func (m *maintenance) defragment() error {
 	}
 	m.garbage = true
 	// etcd does not sync the new name. After a power failure the old file could return, which lacks the entries of deleted segments.
-	return syncDir(datadir.ToSnapDir(s.opts.Dir))
+	return atomicfile.SyncDir(datadir.ToSnapDir(s.opts.Dir))
 }
 
 // purgeLog deletes all segments that etcd does not need for a restart. etcd holds a lock on each segment that it needs.

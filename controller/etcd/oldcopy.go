@@ -17,6 +17,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+
+	"blumfeld/internal/atomicfile"
 )
 
 // errOldCopy means that the leader has acknowledgements from this member for entries that the member's files lack.
@@ -176,7 +178,7 @@ func (p *peers) discardMember() error {
 	p.member.Store(nil)
 	id := *p.identity.Load()
 	id.Directory, id.Origin = crand.Text(), nil
-	if err := cmp.Or(p.save(id), syncDir(p.dir)); err != nil {
+	if err := cmp.Or(p.save(id), atomicfile.SyncDir(p.dir)); err != nil {
 		return fmt.Errorf("metadata store: %w", err)
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal"
 
 	"blumfeld/controller/store"
+	"blumfeld/internal/atomicfile"
 )
 
 // Removed returns a channel that is closed when the cluster has removed a managed voter. Then all calls fail with store.ErrClosed, and
@@ -125,7 +126,7 @@ func retireMember(dir string) error {
 	if _, err := moveMemberAway(dir); err != nil {
 		return fmt.Errorf("metadata store: cannot move the files of a former voter away: %w", err)
 	}
-	return syncDir(dir)
+	return atomicfile.SyncDir(dir)
 }
 
 // deleteMember deletes the files of a stopped member. It renames their folder first, so that a crash leaves all files or none.
@@ -136,7 +137,7 @@ func deleteMember(dir string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err = cmp.Or(err, syncDir(dir), os.RemoveAll(trash)); err != nil {
+	if err = cmp.Or(err, atomicfile.SyncDir(dir), os.RemoveAll(trash)); err != nil {
 		return fmt.Errorf("metadata store: cannot delete the files of a removed voter: %w", err)
 	}
 	return nil

@@ -31,6 +31,8 @@ import (
 	"io"
 	"io/fs"
 	"time"
+
+	"blumfeld/internal/atomicfile"
 )
 
 // FS is a file system. Paths are separated by slashes and passed to the implementation unchanged. All methods are safe
@@ -195,29 +197,5 @@ func WriteFileAtomic(fsys FS, dir, name string, contents []byte) error {
 // ReplaceFile is WriteFileAtomic without the sync of the folder. Until the folder is synced, a crash can bring back the
 // old file.
 func ReplaceFile(fsys FS, name string, contents []byte) error {
-	tmp := name + ".tmp"
-	if err := writeAndSync(fsys, tmp, contents); err != nil {
-		return err
-	}
-	return fsys.Rename(tmp, name)
-}
-
-func writeAndSync(fsys FS, name string, contents []byte) error {
-	f, err := fsys.Create(name)
-	if err != nil {
-		return err
-	}
-	if err := f.Truncate(0); err != nil {
-		f.Close()
-		return err
-	}
-	if _, err := f.WriteAt(contents, 0); err != nil {
-		f.Close()
-		return err
-	}
-	if err := f.Sync(); err != nil {
-		f.Close()
-		return err
-	}
-	return f.Close()
+	return atomicfile.Replace(fsys, name, contents)
 }
