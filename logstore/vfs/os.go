@@ -19,16 +19,27 @@ type OS struct{}
 
 var _ FS = OS{}
 
-func open(name string, flags int) (*osFile, error) {
+// uninterrupted repeats a system call until no signal interrupts it. An error gets the operation and the name of the file.
+func uninterrupted(op, name string, call func() error) error {
 	for {
-		fd, err := unix.Open(name, flags|unix.O_CLOEXEC, 0o644)
-		if err == nil {
-			return &osFile{fd: fd, name: name}, nil
-		}
-		if err != unix.EINTR {
-			return nil, &fs.PathError{Op: "open", Path: name, Err: err}
+		if err := call(); err == nil {
+			return nil
+		} else if err != unix.EINTR {
+			return &fs.PathError{Op: op, Path: name, Err: err}
 		}
 	}
+}
+
+func open(name string, flags int) (*osFile, error) {
+	var fd int
+	err := uninterrupted("open", name, func() (err error) {
+		fd, err = unix.Open(name, flags|unix.O_CLOEXEC, 0o644)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &osFile{fd: fd, name: name}, nil
 }
 
 // Open implements FS.
@@ -99,14 +110,8 @@ func (OS) Protect(name string) error {
 // Stat implements FS.
 func (OS) Stat(name string) (Info, error) {
 	var st unix.Stat_t
-	for {
-		err := unix.Stat(name, &st)
-		if err == nil {
-			break
-		}
-		if err != unix.EINTR {
-			return Info{}, &fs.PathError{Op: "stat", Path: name, Err: err}
-		}
+	if err := uninterrupted("stat", name, func() error { return unix.Stat(name, &st) }); err != nil {
+		return Info{}, err
 	}
 	return Info{
 		Size:    st.Size,
@@ -125,18 +130,11 @@ func (OS) SyncDir(name string) error {
 		return err
 	}
 	defer f.Close()
-	for {
-		err := unix.Fsync(f.fd)
-		switch {
-		case err == nil:
-			return nil
-		case err == unix.EINTR:
-		case errors.Is(err, unix.EINVAL), errors.Is(err, unix.ENOTSUP):
-			return nil // some network and FUSE file systems cannot sync a folder
-		default:
-			return &fs.PathError{Op: "fsync", Path: name, Err: err}
-		}
+	err = uninterrupted("fsync", name, func() error { return unix.Fsync(f.fd) })
+	if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOTSUP) {
+		return nil // some network and FUSE file systems cannot sync a folder
 	}
+	return err
 }
 
 // Lock implements FS with flock.
@@ -145,33 +143,22 @@ func (OS) Lock(name string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	for {
-		err := unix.Flock(f.fd, unix.LOCK_EX|unix.LOCK_NB)
-		if err == nil {
-			return f, nil
-		}
-		if err == unix.EINTR {
-			continue
-		}
-		f.Close()
-		if err == unix.EWOULDBLOCK {
-			err = ErrLocked
-		}
-		return nil, &fs.PathError{Op: "lock", Path: name, Err: err}
+	err = uninterrupted("lock", name, func() error { return unix.Flock(f.fd, unix.LOCK_EX|unix.LOCK_NB) })
+	if err == nil {
+		return f, nil
 	}
+	f.Close()
+	if errors.Is(err, unix.EWOULDBLOCK) {
+		err = f.pathError("lock", ErrLocked)
+	}
+	return nil, err
 }
 
 // Space implements FS.
 func (OS) Space(name string) (Space, error) {
 	var st unix.Statfs_t
-	for {
-		err := unix.Statfs(name, &st)
-		if err == nil {
-			break
-		}
-		if err != unix.EINTR {
-			return Space{}, &fs.PathError{Op: "statfs", Path: name, Err: err}
-		}
+	if err := uninterrupted("statfs", name, func() error { return unix.Statfs(name, &st) }); err != nil {
+		return Space{}, err
 	}
 	return spaceOf(&st), nil
 }
@@ -243,52 +230,25 @@ func (f *osFile) WriteAt(p []byte, off int64) (int, error) {
 
 func (f *osFile) Size() (int64, error) {
 	var st unix.Stat_t
-	for {
-		err := unix.Fstat(f.fd, &st)
-		if err == nil {
-			return st.Size, nil
-		}
-		if err != unix.EINTR {
-			return 0, f.pathError("fstat", err)
-		}
-	}
+	err := uninterrupted("fstat", f.name, func() error { return unix.Fstat(f.fd, &st) })
+	return st.Size, err
 }
 
 func (f *osFile) Truncate(size int64) error {
-	for {
-		err := unix.Ftruncate(f.fd, size)
-		if err == nil {
-			return nil
-		}
-		if err != unix.EINTR {
-			return f.pathError("ftruncate", err)
-		}
-	}
+	return uninterrupted("ftruncate", f.name, func() error { return unix.Ftruncate(f.fd, size) })
 }
 
 func (f *osFile) Sync() error {
-	for {
-		err := syncData(f.fd)
-		if err == nil {
-			return nil
-		}
-		if err != unix.EINTR {
-			return f.pathError("fdatasync", err)
-		}
-	}
+	return uninterrupted("fdatasync", f.name, func() error { return syncData(f.fd) })
 }
 
 func (f *osFile) Preallocate(off, n int64) error {
-	for {
-		err := preallocate(f.fd, off, n)
-		switch err {
-		case nil, unix.EOPNOTSUPP, unix.ENOSYS, unix.EINVAL:
-			return nil
-		case unix.EINTR:
-		default:
-			return f.pathError("fallocate", err)
-		}
+	err := uninterrupted("fallocate", f.name, func() error { return preallocate(f.fd, off, n) })
+	switch errors.Unwrap(err) {
+	case unix.EOPNOTSUPP, unix.ENOSYS, unix.EINVAL:
+		return nil
 	}
+	return err
 }
 
 func (f *osFile) Map(n int64) (Mapping, error) {
