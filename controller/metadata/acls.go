@@ -43,26 +43,11 @@ func aclID(value []byte) string {
 }
 
 func decodeACL(id string, value []byte) (b acl.Binding, _ error) {
-	f := fields{rest: value}
-	for f.next() {
-		switch f.num {
-		case 1:
-			b.Type = acl.ResourceType(f.int32())
-		case 2:
-			b.Name = string(f.bytes)
-		case 3:
-			b.Pattern = acl.PatternType(f.int32())
-		case 4:
-			b.Principal = string(f.bytes)
-		case 5:
-			b.Host = string(f.bytes)
-		case 6:
-			b.Operation = acl.Operation(f.int32())
-		case 7:
-			b.Permission = acl.Permission(f.int32())
-		}
-	}
-	if f.err != nil || id != aclID(value) || b.Validate() != nil {
+	err := decode(value, into{
+		1: small(&b.Type), 2: &b.Name, 3: small(&b.Pattern),
+		4: &b.Principal, 5: &b.Host, 6: small(&b.Operation), 7: small(&b.Permission),
+	})
+	if err != nil || id != aclID(value) || b.Validate() != nil {
 		return acl.StandIn(id), errMalformed
 	}
 	return b, nil

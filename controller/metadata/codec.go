@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"errors"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -53,6 +54,66 @@ func appendInts(dst []byte, field protowire.Number, vs []int32) []byte {
 		packed = protowire.AppendVarint(packed, protowire.EncodeZigZag(int64(v)))
 	}
 	return appendBytes(dst, field, packed)
+}
+
+// appendSomeInts appends a packed field unless vs is empty.
+func appendSomeInts(dst []byte, field protowire.Number, vs []int32) []byte {
+	if len(vs) == 0 {
+		return dst
+	}
+	return appendInts(dst, field, vs)
+}
+
+// into says where the fields of a message go, by their numbers. A target is a pointer, or a function that is called for each occurrence.
+type into []any
+
+// decode reads a message up to its first malformed field.
+func decode(message []byte, targets into) error {
+	f := fields{rest: message}
+	for f.next() {
+		if int(f.num) >= len(targets) {
+			continue
+		}
+		switch to := targets[f.num].(type) {
+		case nil:
+		case *bool:
+			*to = f.bool()
+		case *int32:
+			*to = f.int32()
+		case *int64:
+			*to = f.int64()
+		case *string:
+			*to = string(f.bytes)
+		case *[]string:
+			*to = append(*to, string(f.bytes))
+		case *[]byte:
+			*to = slices.Clone(f.bytes)
+		case *[16]byte:
+			*to = f.id()
+		case func(int32):
+			to(f.int32())
+		case func([]byte) error:
+			f.err = to(f.bytes)
+		default:
+			panic("metadata: a target of decode has an unknown type")
+		}
+	}
+	return f.err
+}
+
+// small is the target for an integer of another type.
+func small[T ~int8 | ~uint8 | ~int16 | ~int32 | ~int](to *T) func(int32) {
+	return func(v int32) { *to = T(v) }
+}
+
+// each is the target for a repeated message. `targets` says where the fields of one item go.
+func each[T any](list *[]T, targets func(*T) into) func([]byte) error {
+	return func(message []byte) error {
+		var item T
+		err := decode(message, targets(&item))
+		*list = append(*list, item)
+		return err
+	}
 }
 
 // fields iterates over the fields of a message. After the method `next` has returned false, err is set if the message

@@ -78,22 +78,12 @@ func decodeMember(name string, v []byte) (m Member, _ error) {
 		return Member{NodeID: -1}, errMalformed
 	}
 	m.NodeID = int32(id)
-	keyed := false
-	f := fields{rest: v}
-	for f.next() {
-		switch f.num {
-		case 1:
-			keyed = len(f.bytes) == len(m.Key)
-			copy(m.Key[:], f.bytes)
-		case 2:
-			m.Host = string(f.bytes)
-		case 3:
-			m.Port = f.int32()
-		}
-	}
-	if f.err != nil || !keyed {
+	var key []byte
+	err = decode(v, into{1: &key, 2: &m.Host, 3: &m.Port})
+	if err != nil || len(key) != len(m.Key) {
 		return Member{NodeID: m.NodeID}, errMalformed
 	}
+	copy(m.Key[:], key)
 	return m, nil
 }
 
@@ -107,14 +97,8 @@ func JoinTokenKey(hash string) string { return joinTokensPrefix + hash }
 func EncodeJoinToken(expires int64) []byte { return appendInt(nil, 1, expires) }
 
 func decodeJoinToken(_ string, v []byte) (expires int64, _ error) {
-	f := fields{rest: v}
-	for f.next() {
-		if f.num == 1 {
-			expires = f.int64()
-		}
-	}
-	if f.err != nil {
-		return 0, f.err
+	if err := decode(v, into{1: &expires}); err != nil {
+		return 0, err
 	}
 	return expires, nil
 }

@@ -75,57 +75,18 @@ func (n Node) encode() []byte {
 // decodeNode decodes an announcement that was written at revision rev. Like the epoch of a broker, Since is stored as 0 at first.
 func decodeNode(v []byte, rev int64) (Node, error) {
 	n := Node{Features: make(map[string]FeatureRange), Since: rev, ModRevision: rev}
-	f := fields{rest: v}
-	for f.next() {
-		g := fields{rest: f.bytes}
-		switch f.num {
-		case 1:
-			n.Format = int16(f.int32())
-		case 2:
-			name, levels := decodeFeatureRange(&g)
-			n.Features[name] = levels
-		case 3:
-			n.Directories = append(n.Directories, decodeDirectory(&g))
-		case 4:
-			n.Since = f.int64()
-		}
-		if g.err != nil {
-			return n, g.err
-		}
+	feature := func(entry []byte) error {
+		var name string
+		var r FeatureRange
+		err := decode(entry, into{1: &name, 2: small(&r.Min), 3: small(&r.Max)})
+		n.Features[name] = r
+		return err
 	}
-	return n, f.err
-}
-
-func decodeFeatureRange(f *fields) (name string, r FeatureRange) {
-	for f.next() {
-		switch f.num {
-		case 1:
-			name = string(f.bytes)
-		case 2:
-			r.Min = int16(f.int32())
-		case 3:
-			r.Max = int16(f.int32())
-		}
-	}
-	return name, r
-}
-
-func decodeDirectory(f *fields) (d Directory) {
-	for f.next() {
-		switch f.num {
-		case 1:
-			d.ID = f.id()
-		case 2:
-			d.Stamp = f.int64()
-		case 3:
-			d.Away = f.bool()
-		case 4:
-			d.IgnoresCase = f.bool()
-		case 5:
-			d.MaxName = f.int32()
-		}
-	}
-	return d
+	directories := each(&n.Directories, func(d *Directory) into {
+		return into{1: &d.ID, 2: &d.Stamp, 3: &d.Away, 4: &d.IgnoresCase, 5: &d.MaxName}
+	})
+	err := decode(v, into{1: small(&n.Format), 2: feature, 3: directories, 4: &n.Since})
+	return n, err
 }
 
 // node applies a change of an announcement. A damaged announcement counts as none.

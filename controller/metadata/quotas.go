@@ -62,19 +62,9 @@ func decodeQuota(id string, value []byte) (q quota.Quota, _ error) {
 		case 3:
 			q.IP = quota.Named(string(f.bytes))
 		case 4:
-			var kind int64
-			var limit float64
-			g := fields{rest: f.bytes}
-			for g.next() {
-				switch g.num {
-				case 1:
-					kind = g.int64()
-				case 2:
-					limit = math.Float64frombits(uint64(g.int64()))
-				}
-			}
-			if f.err = g.err; kind >= 0 && kind < int64(len(q.Limits)) {
-				q.Limits[kind] = limit
+			var kind, limit int64
+			if f.err = decode(f.bytes, into{1: &kind, 2: &limit}); kind >= 0 && kind < int64(len(q.Limits)) {
+				q.Limits[kind] = math.Float64frombits(uint64(limit))
 			}
 		}
 	}

@@ -30,23 +30,11 @@ func (r topicRecord) Encode() []byte {
 }
 
 func decodeTopicRecord(p []byte) (r topicRecord, err error) {
-	f := fields{rest: p}
-	for f.next() {
-		switch f.num {
-		case 1:
-			r.id = f.id()
-		case 2:
-			r.partitions = f.int32()
-		case 3:
-			r.internal = f.bool()
-		case 4:
-			r.factor = FactorOrigin(f.int32())
-		}
-	}
+	err = decode(p, into{1: &r.id, 2: &r.partitions, 3: &r.internal, 4: small(&r.factor)})
 	if r.id == ([16]byte{}) || r.partitions <= 0 || r.partitions > MaxPartitionsPerTopic {
 		return r, errMalformed
 	}
-	return r, f.err
+	return r, err
 }
 
 // Encode returns the value of meta/partitions/<id>/<partition>. It omits the ISR if the ISR equals Replicas, which is
@@ -61,28 +49,14 @@ func (p PartitionState) Encode() []byte {
 		b = appendInts(b, 5, p.ISR)
 	}
 	b = appendBool(b, 6, p.Recovering)
-	if len(p.ELR) > 0 {
-		b = appendInts(b, 7, p.ELR)
-	}
+	b = appendSomeInts(b, 7, p.ELR)
 	b = appendInt(b, 8, int64(p.ELRMin))
-	if len(p.LastKnownELR) > 0 {
-		b = appendInts(b, 9, p.LastKnownELR)
-	}
-	if len(p.Adding) > 0 {
-		b = appendInts(b, 10, p.Adding)
-	}
-	if len(p.Removing) > 0 {
-		b = appendInts(b, 11, p.Removing)
-	}
-	if len(p.BeganEmpty) > 0 {
-		b = appendInts(b, 12, p.BeganEmpty)
-	}
-	if len(p.Awaited) > 0 {
-		b = appendInts(b, 13, p.Awaited)
-	}
-	if len(p.Crashed) > 0 {
-		b = appendInts(b, 14, p.Crashed)
-	}
+	b = appendSomeInts(b, 9, p.LastKnownELR)
+	b = appendSomeInts(b, 10, p.Adding)
+	b = appendSomeInts(b, 11, p.Removing)
+	b = appendSomeInts(b, 12, p.BeganEmpty)
+	b = appendSomeInts(b, 13, p.Awaited)
+	b = appendSomeInts(b, 14, p.Crashed)
 	for _, o := range p.Offers {
 		m := appendInt(nil, 1, int64(o.Replica))
 		m = appendInt(m, 2, o.BrokerEpoch)
@@ -92,23 +66,7 @@ func (p PartitionState) Encode() []byte {
 	return appendBool(b, 16, p.Automatic)
 }
 
-func decodeOffer(v []byte) (o Offer, err error) {
-	f := fields{rest: v}
-	for f.next() {
-		switch f.num {
-		case 1:
-			o.Replica = f.int32()
-		case 2:
-			o.BrokerEpoch = f.int64()
-		case 3:
-			o.LeaderEpoch = f.int32()
-		case 4:
-			o.End = f.int64()
-		}
-	}
-	return o, f.err
-}
-
+// decodePartitionState runs for each partition at a start and in a failover, so it builds no targets.
 func decodePartitionState(v []byte, rev int64) (p PartitionState, err error) {
 	f := fields{rest: v}
 	for f.next() {
@@ -143,7 +101,7 @@ func decodePartitionState(v []byte, rev int64) (p PartitionState, err error) {
 			p.Crashed = f.ints()
 		case 15:
 			var o Offer
-			o, f.err = decodeOffer(f.bytes)
+			f.err = decode(f.bytes, into{1: &o.Replica, 2: &o.BrokerEpoch, 3: &o.LeaderEpoch, 4: &o.End})
 			p.Offers = append(p.Offers, o)
 		case 16:
 			p.Automatic = f.bool()
@@ -190,57 +148,17 @@ func (b Broker) Encode() []byte {
 // of its first write, which the writer does not know yet. So the new registration is stored with epoch 0, and rev is
 // its epoch. A later change stores the epoch explicitly.
 func decodeBroker(v []byte, rev int64) (b Broker, err error) {
-	f := fields{rest: v}
-	for f.next() {
-		switch f.num {
-		case 1:
-			b.ID = f.int32()
-		case 2:
-			b.Rack = string(f.bytes)
-		case 3:
-			var e Endpoint
-			g := fields{rest: f.bytes}
-			for g.next() {
-				switch g.num {
-				case 1:
-					e.Listener = string(g.bytes)
-				case 2:
-					e.Protocol = string(g.bytes)
-				case 3:
-					e.Host = string(g.bytes)
-				case 4:
-					e.Port = g.int32()
-				}
-			}
-			if g.err != nil {
-				return b, g.err
-			}
-			b.Endpoints = append(b.Endpoints, e)
-		case 4:
-			b.Incarnation = f.id()
-		case 5:
-			b.Epoch = f.int64()
-		case 6:
-			b.Fenced = f.bool()
-		case 7:
-			b.Leaving = f.bool()
-		case 8:
-			b.Unclean = f.bool()
-		case 9:
-			b.Alone = f.bool()
-		case 10:
-			b.InterBroker = string(f.bytes)
-		case 20:
-			b.Dirs = append(b.Dirs, string(f.bytes))
-		case 21:
-			b.CordonedDirs = append(b.CordonedDirs, string(f.bytes))
-		}
-	}
+	endpoints := each(&b.Endpoints, func(e *Endpoint) into { return into{1: &e.Listener, 2: &e.Protocol, 3: &e.Host, 4: &e.Port} })
+	err = decode(v, into{
+		1: &b.ID, 2: &b.Rack, 3: endpoints, 4: &b.Incarnation, 5: &b.Epoch,
+		6: &b.Fenced, 7: &b.Leaving, 8: &b.Unclean, 9: &b.Alone, 10: &b.InterBroker,
+		20: &b.Dirs, 21: &b.CordonedDirs,
+	})
 	if b.Epoch == 0 {
 		b.Epoch = rev
 	}
 	b.ModRevision = rev
-	return b, f.err
+	return b, err
 }
 
 // EncodeConfigs returns the value of a configuration key. The entries are in order of their names.
@@ -256,27 +174,15 @@ func EncodeConfigs(configs map[string]string) []byte {
 
 func decodeConfigs(v []byte) (map[string]string, error) {
 	configs := make(map[string]string)
-	f := fields{rest: v}
-	for f.next() {
-		if f.num != 1 {
-			continue
-		}
+	err := decode(v, into{1: func(entry []byte) error {
 		var name, value string
-		g := fields{rest: f.bytes}
-		for g.next() {
-			switch g.num {
-			case 1:
-				name = string(g.bytes)
-			case 2:
-				value = string(g.bytes)
-			}
+		err := decode(entry, into{1: &name, 2: &value})
+		if configs[name] = value; err != nil {
+			configs = nil
 		}
-		if g.err != nil {
-			return nil, g.err
-		}
-		configs[name] = value
-	}
-	return configs, f.err
+		return err
+	}})
+	return configs, err
 }
 
 // ProducerIDs is the value of meta/producer-ids. Brokers reserve producer ids in blocks. Broker and Epoch identify the
@@ -301,18 +207,8 @@ func (p ProducerIDs) Encode() []byte {
 // are in use.
 func decodeProducerIDs(v []byte, rev int64) (ProducerIDs, error) {
 	p := ProducerIDs{ModRevision: rev}
-	f := fields{rest: v}
-	for f.next() {
-		switch f.num {
-		case 1:
-			p.Next = f.int64()
-		case 2:
-			p.Broker = f.int32()
-		case 3:
-			p.Epoch = f.int64()
-		}
-	}
-	if f.err != nil || p.Next <= 0 { // 0 is never written
+	err := decode(v, into{1: &p.Next, 2: &p.Broker, 3: &p.Epoch})
+	if err != nil || p.Next <= 0 { // 0 is never written
 		return ProducerIDs{ModRevision: rev, Damaged: true}, errMalformed
 	}
 	return p, nil
@@ -337,29 +233,14 @@ func EncodeFeatures(levels map[string]int16) []byte {
 
 func decodeFeatures(v []byte) (map[string]int16, error) {
 	levels := make(map[string]int16)
-	f := fields{rest: v}
-	for f.next() {
-		if f.num != 1 {
-			continue
-		}
+	err := decode(v, into{1: func(entry []byte) error {
 		var name string
 		var level int64
-		g := fields{rest: f.bytes}
-		for g.next() {
-			switch g.num {
-			case 1:
-				name = string(g.bytes)
-			case 2:
-				level = g.int64()
-			}
-		}
-		if g.err != nil {
-			return nil, g.err
-		}
-		if name == "" || level <= 0 || level > 1<<15-1 {
-			return nil, errMalformed
+		if err := decode(entry, into{1: &name, 2: &level}); err != nil || name == "" || level <= 0 || level > 1<<15-1 {
+			return errMalformed
 		}
 		levels[name] = int16(level)
-	}
-	return levels, f.err
+		return nil
+	}})
+	return levels, err
 }

@@ -23,24 +23,8 @@ func EncodeToken(t token.Token) []byte {
 }
 
 func decodeToken(_ string, v []byte) (t token.Token, _ error) {
-	f := fields{rest: v}
-	for f.next() {
-		switch f.num {
-		case 1:
-			t.Owner = string(f.bytes)
-		case 2:
-			t.Requester = string(f.bytes)
-		case 3:
-			t.Renewers = append(t.Renewers, string(f.bytes))
-		case 4:
-			t.Issued = f.int64()
-		case 5:
-			t.Expires = f.int64()
-		case 6:
-			t.Max = f.int64()
-		}
-	}
-	if f.err != nil || t.Owner == "" {
+	err := decode(v, into{1: &t.Owner, 2: &t.Requester, 3: &t.Renewers, 4: &t.Issued, 5: &t.Expires, 6: &t.Max})
+	if err != nil || t.Owner == "" {
 		return token.Token{}, errMalformed
 	}
 	return t, nil

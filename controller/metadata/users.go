@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"bytes"
 	"maps"
 	"slices"
 
@@ -51,35 +50,15 @@ func EncodeUser(u User) (v []byte) {
 
 func decodeUser(_ string, v []byte) (User, error) {
 	u := make(User)
-	f := fields{rest: v}
-	for f.next() {
-		if f.num != 1 {
-			continue
-		}
+	err := decode(v, into{1: func(entry []byte) error {
 		var hash sasl.Hash
 		var c sasl.Credential
-		g := fields{rest: f.bytes}
-		for g.next() {
-			switch g.num {
-			case 1:
-				hash = sasl.Hash(g.int32())
-			case 2:
-				c.Salt = bytes.Clone(g.bytes)
-			case 3:
-				c.StoredKey = bytes.Clone(g.bytes)
-			case 4:
-				c.ServerKey = bytes.Clone(g.bytes)
-			case 5:
-				c.Iterations = g.int32()
-			}
-		}
-		if g.err != nil {
-			return nil, g.err
-		}
+		err := decode(entry, into{1: small(&hash), 2: &c.Salt, 3: &c.StoredKey, 4: &c.ServerKey, 5: &c.Iterations})
 		u[hash] = c
-	}
-	if f.err != nil {
-		return nil, f.err
+		return err
+	}})
+	if err != nil {
+		return nil, err
 	}
 	return u, nil
 }

@@ -32,32 +32,10 @@ func EncodeVoters(voters []Voter) []byte {
 }
 
 func decodeVoters(v []byte) (voters []Voter, err error) {
-	f := fields{rest: v}
-	for f.next() {
-		if f.num != 1 {
-			continue
-		}
-		var voter Voter
-		g := fields{rest: f.bytes}
-		for g.next() {
-			switch g.num {
-			case 1:
-				voter.NodeID = g.int32()
-			case 2:
-				voter.Directory = g.id()
-			case 3:
-				voter.Host = string(g.bytes)
-			case 4:
-				voter.Port = g.int32()
-			}
-		}
-		if g.err != nil {
-			return nil, g.err
-		}
-		voters = append(voters, voter)
-	}
+	voter := func(to *Voter) into { return into{1: &to.NodeID, 2: &to.Directory, 3: &to.Host, 4: &to.Port} }
+	err = decode(v, into{1: each(&voters, voter)})
 	if len(voters) == 0 { // an empty list is never written
 		return nil, errMalformed
 	}
-	return voters, f.err
+	return voters, err
 }
