@@ -71,14 +71,7 @@ func (c *Controller) AlterConfigs(ctx context.Context, changes []ConfigChange, v
 		ch, errs[i] = c.planConfigs(img, changes[i])
 		return ch
 	}
-	if validateOnly {
-		img := c.Image()
-		for i := range changes {
-			decide(img, i)
-		}
-		return errs, img.Revision()
-	}
-	rev = c.updateForClient(ctx, len(changes), decide, func(i int, err error) { errs[i] = err })
+	rev = c.updateOrValidate(ctx, validateOnly, len(changes), decide, func(i int, err error) { errs[i] = err })
 	return errs, rev
 }
 

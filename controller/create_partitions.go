@@ -25,30 +25,8 @@ type NewPartitions struct {
 // Errors: UnknownTopicOrPartition, InvalidPartitions, InvalidReplicaAssignment, InvalidReplicationFactor,
 // InvalidRequest, PolicyViolation; RequestTimedOut if ctx ended.
 func (c *Controller) CreatePartitions(ctx context.Context, topics []NewPartitions, validateOnly bool) (results []TopicResult, rev int64) {
-	topics, repeated := separateRepeated(topics, func(t NewPartitions) string { return t.Topic })
-	results = make([]TopicResult, len(topics), len(topics)+len(repeated))
-	tooMany := tooManyAdditionalPartitions(c.Image(), topics)
-	decide := func(img *metadata.Image, i int) (ch *change) {
-		r := TopicResult{Name: topics[i].Topic, Err: tooMany}
-		if tooMany == nil {
-			r.Topic, ch, r.Err = c.planPartitions(img, topics[i])
-		}
-		results[i] = r
-		return ch
-	}
-	if validateOnly {
-		img := c.Image()
-		for i := range topics {
-			decide(img, i)
-		}
-		rev = img.Revision()
-	} else {
-		rev = c.updateForClient(ctx, len(topics), decide, func(i int, err error) { results[i].Topic, results[i].Err = nil, err })
-	}
-	for _, name := range repeated {
-		results = append(results, TopicResult{Name: name, Err: refuse(kerr.InvalidRequest, "Duplicate topic name.")})
-	}
-	return results, rev
+	limit := func(topics []NewPartitions) error { return tooManyAdditionalPartitions(c.Image(), topics) }
+	return changeTopics(ctx, c, topics, validateOnly, func(t NewPartitions) string { return t.Topic }, limit, c.planPartitions)
 }
 
 // tooManyAdditionalPartitions returns an error if the whole request adds too many partitions, as in

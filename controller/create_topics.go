@@ -58,33 +58,29 @@ const maxPartitionsPerRequest = 10_000
 // Deviation: if two names in one request differ only in "." and "_", Kafka creates both topics. CreateTopics creates
 // only the first topic.
 func (c *Controller) CreateTopics(ctx context.Context, topics []NewTopic, validateOnly bool) (results []TopicResult, rev int64) {
-	topics, repeated := separateRepeated(topics, func(t NewTopic) string { return t.Name })
-	results = make([]TopicResult, len(topics), len(topics)+len(repeated))
-	rev = c.createTopics(ctx, topics, results, validateOnly)
-	for _, name := range repeated {
-		results = append(results, TopicResult{Name: name, Err: refuse(kerr.InvalidRequest, "Duplicate topic name.")})
-	}
-	return results, rev
+	return changeTopics(ctx, c, topics, validateOnly, func(t NewTopic) string { return t.Name }, c.tooManyPartitions, c.planTopic)
 }
 
-func (c *Controller) createTopics(ctx context.Context, topics []NewTopic, results []TopicResult, validateOnly bool) (rev int64) {
-	tooMany := c.tooManyPartitions(topics)
+// changeTopics carries out the plan for each topic of a request. It refuses repeated names, and all topics if `limit` refuses their sum.
+func changeTopics[T any](ctx context.Context, c *Controller, topics []T, validateOnly bool,
+	name func(T) string, limit func([]T) error, plan func(*metadata.Image, T) (*metadata.Topic, *change, error),
+) (results []TopicResult, rev int64) {
+	topics, repeated := separateRepeated(topics, name)
+	results = make([]TopicResult, len(topics), len(topics)+len(repeated))
+	tooMany := limit(topics)
 	decide := func(img *metadata.Image, i int) (ch *change) {
-		r := TopicResult{Name: topics[i].Name, Err: tooMany}
+		r := TopicResult{Name: name(topics[i]), Err: tooMany}
 		if tooMany == nil {
-			r.Topic, ch, r.Err = c.planTopic(img, topics[i])
+			r.Topic, ch, r.Err = plan(img, topics[i])
 		}
 		results[i] = r
 		return ch
 	}
-	if validateOnly {
-		img := c.Image()
-		for i := range topics {
-			decide(img, i)
-		}
-		return img.Revision()
+	rev = c.updateOrValidate(ctx, validateOnly, len(topics), decide, func(i int, err error) { results[i].Topic, results[i].Err = nil, err })
+	for _, name := range repeated {
+		results = append(results, TopicResult{Name: name, Err: refuse(kerr.InvalidRequest, "Duplicate topic name.")})
 	}
-	return c.updateForClient(ctx, len(topics), decide, func(i int, err error) { results[i].Topic, results[i].Err = nil, err })
+	return results, rev
 }
 
 // tooManyPartitions returns an error if the whole request has too many partitions, as in

@@ -123,6 +123,18 @@ func (c *Controller) updateEach(ctx context.Context, n int, decide func(img *met
 	}
 }
 
+// updateOrValidate is updateForClient. But with validateOnly it only decides, and writes nothing.
+func (c *Controller) updateOrValidate(ctx context.Context, validateOnly bool, n int, decide func(*metadata.Image, int) *change, failed func(int, error)) int64 {
+	if !validateOnly {
+		return c.updateForClient(ctx, n, decide, failed)
+	}
+	img := c.Image()
+	for i := range n {
+		decide(img, i)
+	}
+	return img.Revision()
+}
+
 // updateForClient is updateEach for a request of a client. With an old Image, `decide` could refuse an item although the item is
 // valid. So in a cluster, updateForClient first waits until the Image shows all changes that were committed before the call.
 func (c *Controller) updateForClient(ctx context.Context, n int, decide func(img *metadata.Image, i int) *change, failed func(i int, err error)) int64 {

@@ -51,15 +51,7 @@ func (c *Coordinator) HeartbeatConsumer(r ConsumerHeartbeatRequest) <-chan Consu
 
 // DescribeConsumers handles ConsumerGroupDescribe for one group.
 func (c *Coordinator) DescribeConsumers(group string) (d ConsumerDescription) {
-	c.query(func(s *core, err error) {
-		var k *consumerKind
-		if err == nil {
-			k, err = findKind[*consumerKind](s, group, "consumer")
-		}
-		if d.Err = err; err == nil {
-			d.Description = k.Describe(k.config())
-		}
-	})
+	d.Err = queryKind(c, group, "consumer", func(k *consumerKind) { d.Description = k.Describe(k.config()) })
 	return d
 }
 

@@ -123,6 +123,20 @@ func kindOf[K kind](g *group) (k K, ok bool) {
 	return k, ok
 }
 
+// queryKind calls `read` in a query, with the result of findKind.
+func queryKind[K kind](c *Coordinator, id, typ string, read func(K)) (failed error) {
+	c.query(func(s *core, err error) {
+		var k K
+		if err == nil {
+			k, err = findKind[K](s, id, typ)
+		}
+		if failed = err; err == nil {
+			read(k)
+		}
+	})
+	return failed
+}
+
 // findKind returns the kind of a group for a description. The group must have the kind K, which Kafka calls `typ`.
 func findKind[K kind](s *core, id, typ string) (k K, err error) {
 	_, g, err := s.lookup(id)

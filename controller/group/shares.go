@@ -58,15 +58,7 @@ func (c *Coordinator) HeartbeatShare(r ShareHeartbeatRequest) <-chan ShareHeartb
 
 // DescribeShares handles ShareGroupDescribe for one group.
 func (c *Coordinator) DescribeShares(group string) (d ShareDescription) {
-	c.query(func(s *core, err error) {
-		var k *shareKind
-		if err == nil {
-			k, err = findKind[*shareKind](s, group, "share")
-		}
-		if d.Err = err; err == nil {
-			d.Description = k.Describe()
-		}
-	})
+	d.Err = queryKind(c, group, "share", func(k *shareKind) { d.Description = k.Describe() })
 	return d
 }
 

@@ -37,15 +37,7 @@ func (c *Coordinator) HeartbeatStreams(r StreamsHeartbeatRequest) <-chan Streams
 
 // DescribeStreams handles StreamsGroupDescribe for one group.
 func (c *Coordinator) DescribeStreams(group string) (d StreamsDescription) {
-	c.query(func(s *core, err error) {
-		var k *streamsKind
-		if err == nil {
-			k, err = findKind[*streamsKind](s, group, "streams")
-		}
-		if d.Err = err; err == nil {
-			d.Description = k.Describe(s.opts.Topics())
-		}
-	})
+	d.Err = queryKind(c, group, "streams", func(k *streamsKind) { d.Description = k.Describe(k.opts.Topics()) })
 	return d
 }
 
