@@ -242,9 +242,7 @@ func metadataBrokers(d *Deps, r *Request, image *metadata.Image, also ...int32) 
 		}
 		m := kmsg.NewMetadataResponseBroker()
 		m.NodeID, m.Host, m.Port = b.ID, e.Host, e.Port
-		if b.Rack != "" {
-			m.Rack = kmsg.StringPtr(b.Rack)
-		}
+		m.Rack = unlessEmpty(b.Rack)
 		out = append(out, m)
 	}
 	return out

@@ -49,9 +49,7 @@ func deleteTopics(ctx context.Context, d *Deps, r *Request) Reply {
 		for _, res := range results {
 			o := kmsg.NewDeleteTopicsResponseTopic()
 			// If the topic id is unknown, the result has no name.
-			if res.Name != "" {
-				o.Topic = kmsg.StringPtr(res.Name)
-			}
+			o.Topic = unlessEmpty(res.Name)
 			o.TopicID = res.ID
 			o.ErrorCode, o.ErrorMessage = code(res.Err), message(res.Err)
 			out.Topics = append(out.Topics, o)

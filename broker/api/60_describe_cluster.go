@@ -101,9 +101,7 @@ func clusterBrokers(d *Deps, r *Request, image *metadata.Image, fenced bool) (ou
 		}
 		o := kmsg.NewDescribeClusterResponseBroker()
 		o.NodeID, o.Host, o.Port, o.IsFenced = b.ID, e.Host, e.Port, b.Fenced
-		if b.Rack != "" {
-			o.Rack = kmsg.StringPtr(b.Rack)
-		}
+		o.Rack = unlessEmpty(b.Rack)
 		out = append(out, o)
 	}
 	return out

@@ -39,19 +39,22 @@ func consumerGroupDescribe(_ context.Context, d *Deps, r *Request) Reply {
 	})
 }
 
+// checkDescribe makes Kafka's checks before it looks for a group, in their order. `off` is the error if the group's protocol is switched off.
+func checkDescribe(r *Request, name string, off error) error {
+	if off != nil {
+		return off
+	}
+	if err := r.Check(acl.Describe, acl.Group(name)); err != nil || name != "" {
+		return err
+	}
+	return kerr.InvalidGroupID
+}
+
 func describeConsumerGroup(d *Deps, r *Request, image *metadata.Image, name string) kmsg.ConsumerGroupDescribeResponseGroup {
 	g := kmsg.NewConsumerGroupDescribeResponseGroup()
 	g.Group = name
-	if err := consumerProtocol(d, image); err != nil {
+	if err := checkDescribe(r, name, consumerProtocol(d, image)); err != nil {
 		g.ErrorCode = code(err)
-		return g
-	}
-	if err := r.Check(acl.Describe, acl.Group(name)); err != nil {
-		g.ErrorCode = code(err)
-		return g
-	}
-	if name == "" {
-		g.ErrorCode = kerr.InvalidGroupID.Code
 		return g
 	}
 	found := d.Groups.DescribeConsumers(name)
@@ -106,7 +109,7 @@ func unlessEmpty(s string) *string {
 	if s == "" {
 		return nil
 	}
-	return &s
+	return new(s) // &s would also allocate for ""
 }
 
 // consumerSize returns the approximate size in memory of a member in the response, in bytes.

@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller/group"
@@ -39,16 +38,8 @@ func shareGroupDescribe(_ context.Context, d *Deps, r *Request) Reply {
 func describeShareGroup(d *Deps, r *Request, image *metadata.Image, name string) kmsg.ShareGroupDescribeResponseGroup {
 	g := kmsg.NewShareGroupDescribeResponseGroup()
 	g.GroupID = name
-	if err := shareProtocol(image); err != nil {
+	if err := checkDescribe(r, name, shareProtocol(image)); err != nil {
 		g.ErrorCode = code(err)
-		return g
-	}
-	if err := r.Check(acl.Describe, acl.Group(name)); err != nil {
-		g.ErrorCode = code(err)
-		return g
-	}
-	if name == "" {
-		g.ErrorCode = kerr.InvalidGroupID.Code
 		return g
 	}
 	found := d.Groups.DescribeShares(name)

@@ -11,6 +11,7 @@ import (
 	"blumfeld/broker/replica"
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/leader"
+	"blumfeld/internal/backoff"
 	"blumfeld/security/quota"
 )
 
@@ -134,12 +135,7 @@ func (o *shareFetchOp) open(ctx context.Context, group, member string, asked []l
 	session, wanted, err := o.d.Shares.Open(ctx, group, member, asked)
 	if err != nil {
 		// The client would try again immediately, so wait before the answer.
-		timer := time.NewTimer(o.fetch.Deadline.Sub(o.d.Now()))
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-		}
+		backoff.Sleep(ctx, o.fetch.Deadline.Sub(o.d.Now()))
 		return o.fail(err)
 	}
 	o.d.Shares.Fetch(&o.fetch, session, wanted)

@@ -47,16 +47,8 @@ const notStored = 1
 func describeStreamsGroup(d *Deps, r *Request, image *metadata.Image, name string) kmsg.StreamsGroupDescribeResponseGroup {
 	g := kmsg.NewStreamsGroupDescribeResponseGroup()
 	g.Group = name
-	if err := streamsProtocol(d, image); err != nil {
+	if err := checkDescribe(r, name, streamsProtocol(d, image)); err != nil {
 		g.ErrorCode = code(err)
-		return g
-	}
-	if err := r.Check(acl.Describe, acl.Group(name)); err != nil {
-		g.ErrorCode = code(err)
-		return g
-	}
-	if name == "" {
-		g.ErrorCode = kerr.InvalidGroupID.Code
 		return g
 	}
 	found := d.Groups.DescribeStreams(name)

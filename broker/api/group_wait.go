@@ -44,17 +44,18 @@ func onceStored[R any](ch <-chan R, build func(r R, arrived bool) kmsg.Response)
 // awaitStored waits for the coordinator's response. `arrived` is false if the response has
 // not arrived storeGrace after the end of ctx.
 func awaitStored[R any](ctx context.Context, ch <-chan R) (r R, arrived bool) {
-	select {
-	case r = <-ch:
+	if r, arrived = receive(ch, ctx.Done()); arrived {
 		return r, true
-	case <-ctx.Done():
 	}
-	grace := time.NewTimer(storeGrace)
-	defer grace.Stop()
+	return receive(ch, time.After(storeGrace))
+}
+
+// receive waits for a response until `end` is ready.
+func receive[R, E any](ch <-chan R, end <-chan E) (r R, arrived bool) {
 	select {
 	case r = <-ch:
 		return r, true
-	case <-grace.C:
+	case <-end:
 		return r, false
 	}
 }
@@ -65,24 +66,11 @@ func awaitStored[R any](ctx context.Context, ch <-chan R) (r R, arrived bool) {
 func awaitShares[R any](ctx context.Context, d *Deps, ch <-chan R) (r R, arrived bool) {
 	ctx, cancel := context.WithTimeout(ctx, d.shareStateTimeout())
 	defer cancel()
-	select {
-	case r = <-ch:
-		return r, true
-	case <-ctx.Done():
-		return r, false
-	}
+	return receive(ch, ctx.Done())
 }
 
 // onceMembersAct works like onceStored, but for responses that depend on other members of
 // the group. It stops waiting immediately when the client is gone or the broker stops.
 func onceMembersAct[R any](ch <-chan R, build func(r R, arrived bool) kmsg.Response) Reply {
-	return Reply{Wait: func(ctx context.Context) Reply {
-		var r R
-		select {
-		case r = <-ch:
-			return answer(build(r, true))
-		case <-ctx.Done():
-			return answer(build(r, false))
-		}
-	}}
+	return Reply{Wait: func(ctx context.Context) Reply { return answer(build(receive(ch, ctx.Done()))) }}
 }

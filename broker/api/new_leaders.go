@@ -50,8 +50,6 @@ func (l *newLeaders) addBroker(id int32) {
 	}
 	out := kmsg.NewProduceResponseBroker()
 	out.NodeID, out.Host, out.Port = id, e.Host, e.Port
-	if b.Rack != "" {
-		out.Rack = &b.Rack
-	}
+	out.Rack = unlessEmpty(b.Rack)
 	l.brokers = append(l.brokers, out)
 }
