@@ -302,12 +302,7 @@ func (r Rule) checkWords(name string, elems []string) error {
 }
 
 func digits(s string) bool {
-	for i := range len(s) {
-		if s[i] < '0' || s[i] > '9' {
-			return false
-		}
-	}
-	return s != ""
+	return s != "" && strings.Trim(s, "0123456789") == ""
 }
 
 // hostPort reports whether s has the form host:port or [address]:port.

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 
@@ -60,10 +61,7 @@ func ReadTransactions(dirs ...fs.FS) ([]Transaction, error) {
 	if err != nil {
 		return nil, err
 	}
-	list := make([]Transaction, 0, len(known))
-	for _, t := range known {
-		list = append(list, t)
-	}
+	list := slices.AppendSeq(make([]Transaction, 0, len(known)), maps.Values(known))
 	slices.SortFunc(list, func(a, b Transaction) int { return cmp.Compare(a.ID, b.ID) })
 	return list, nil
 }

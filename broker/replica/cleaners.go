@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"blumfeld/internal/backoff"
 	"blumfeld/logstore"
 )
 
@@ -58,22 +59,14 @@ func (c *Cleaners) Configure(s CleanerSettings) {
 func (c *Cleaners) Stop() { c.Configure(CleanerSettings{}) }
 
 func (c *Cleaners) clean(ctx context.Context, cleaner *logstore.Cleaner, s CleanerSettings) {
-	wait := time.NewTimer(0)
-	defer wait.Stop()
-	for {
-		select {
-		case <-wait.C:
-		case <-ctx.Done():
-			return
-		}
+	for pause := time.Duration(0); backoff.Sleep(ctx, pause); {
 		var logs []*logstore.Log
 		for p := range c.set.All() {
 			logs = append(logs, p.Log())
 		}
-		pause := max(s.Backoff, time.Millisecond) // a backoff of 0 is allowed, but would keep a core busy
+		pause = max(s.Backoff, time.Millisecond) // a backoff of 0 is allowed, but would keep a core busy
 		if cleaner.CleanDirtiest(ctx, logs, s.Each) {
 			pause = 0
 		}
-		wait.Reset(pause)
 	}
 }

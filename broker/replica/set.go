@@ -222,29 +222,22 @@ func (s *Set) Image() *metadata.Image {
 
 // Await waits until the partitions serve an image of at least this revision.
 func (s *Set) Await(ctx context.Context, revision int64) error {
-	for {
-		s.mu.RLock()
-		image, changed := s.image, s.changed
-		s.mu.RUnlock()
-		if image != nil && image.Revision() >= revision {
-			return nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+	return s.awaitState(ctx, func() bool { return s.image != nil && s.image.Revision() >= revision })
 }
 
 // AwaitRoles waits until all open partitions have their roles from an image of at least this revision. Unlike Await, it does not
 // wait for logs that are being opened.
 func (s *Set) AwaitRoles(ctx context.Context, revision int64) error {
+	return s.awaitState(ctx, func() bool { return s.roles >= revision })
+}
+
+// awaitState waits until `reached` returns true. It calls the function under s.mu.
+func (s *Set) awaitState(ctx context.Context, reached func() bool) error {
 	for {
 		s.mu.RLock()
-		roles, changed := s.roles, s.changed
+		done, changed := reached(), s.changed
 		s.mu.RUnlock()
-		if roles >= revision {
+		if done {
 			return nil
 		}
 		select {

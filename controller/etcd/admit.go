@@ -11,6 +11,8 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	servererrors "go.etcd.io/etcd/server/v3/etcdserver/errors"
+
+	"blumfeld/internal/backoff"
 )
 
 // joinRequest is sent by a voter with an empty disk to a member of a running cluster.
@@ -122,9 +124,7 @@ func (s *Store) becomeVoter(ctx context.Context) error {
 		if err != nil && !errors.Is(err, servererrors.ErrLearnerNotReady) && !errors.Is(err, membership.ErrMemberNotLearner) {
 			s.opts.Logger.Debug("this member cannot vote yet", "err", err)
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, pause) {
 			return fmt.Errorf("metadata store: this member cannot vote yet: %w", ctx.Err())
 		}
 	}

@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 )
@@ -67,20 +68,13 @@ func (n *memNode) crash(rng *rand.Rand, done map[*memNode]*memNode) *memNode {
 		return c
 	}
 	names := map[string]*memNode{}
-	for name, child := range n.syncedNames {
-		names[name] = child
-	}
+	maps.Copy(names, n.syncedNames)
 	for _, change := range n.pendingNames[:rng.IntN(len(n.pendingNames)+1)] {
 		change.apply(names)
 		c.changed, c.syncedChanged = n.changed, n.changed
 	}
 	c.names, c.syncedNames = map[string]*memNode{}, map[string]*memNode{}
-	sorted := make([]string, 0, len(names))
-	for name := range names {
-		sorted = append(sorted, name)
-	}
-	slices.Sort(sorted)
-	for _, name := range sorted {
+	for _, name := range slices.Sorted(maps.Keys(names)) {
 		c.names[name] = names[name].crash(rng, done)
 		c.syncedNames[name] = c.names[name]
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/fnv"
 	"iter"
+	"maps"
 	"regexp"
 	"regexp/syntax"
 	"slices"
@@ -173,10 +174,7 @@ func (g *Group) resolvePatterns(topics Topics, all bool) (changed bool) {
 
 // subscribed returns the names of all subscribed topics, sorted. Some may not exist.
 func (g *Group) subscribed() []string {
-	var list []string
-	for name := range g.names {
-		list = append(list, name)
-	}
+	list := slices.Collect(maps.Keys(g.names))
 	for _, p := range g.patterns {
 		list = append(list, p.topics...)
 	}
