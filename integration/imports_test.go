@@ -184,6 +184,8 @@ var allowed = map[string][]string{
 	"internal/backoff":      {},
 	"integration/script":    {}, // script reads test cases from text files, for all packages
 
+	"compat/console/cluster": {"integration/process"}, // it starts the brokers for the tests in a browser
+
 	// sim runs several brokers in one goroutine. So it connects the parts of a broker itself, like the package broker.
 	"integration/sim": {"broker/api", "broker/balance", "broker/cluster/member", "broker/config", "broker/fetcher", "broker/inventory", "broker/replica", "broker/throttle", "controller", "controller/liveness", "controller/metadata", "controller/store", "logstore", "logstore/vfs", "protocol", "protocol/batch"},
 
@@ -265,7 +267,7 @@ var allowedInTests = map[string][]string{
 	"broker/config":  {"integration/script"}, // a test holds docs/properties.md
 	"broker/metrics": {"integration/script"}, // a test holds docs/metrics.md
 
-	"integration/cluster/bubble": {"admin", "broker/health", "broker/join", "broker/peer", "controller/metadata", "integration/members", "integration/rawclient", "internal/version", "protocol", "protocol/batch", "security/certs"},
+	"integration/cluster/bubble": {"admin", "broker/health", "broker/join", "broker/peer", "controller/metadata", "integration/members", "integration/rawclient", "internal/private", "internal/version", "protocol", "protocol/batch", "security/certs"},
 	"integration/secure":         {"broker/console", "integration/cluster", "integration/cluster/bubble", "integration/rawclient", "protocol", "security/certs"},
 	"integration/commands":       {"admin", "cli", "cli/call", "cli/kafkatools", "cli/terminal", "integration/cluster", "integration/cluster/bubble", "integration/kafkatest", "integration/process", "logstore/vfs", "protocol/batch", "security/certs"}, // a hanging transaction needs a batch that no client would send
 
