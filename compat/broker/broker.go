@@ -9,7 +9,6 @@ package broker
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"time"
 
@@ -35,16 +34,7 @@ func Blumfeld(binary, dir string, properties ...string) (Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &blumfeld{options: process.Options{Binary: binary, Dir: dir, Port: port, Args: overrides(properties)}}, nil
-}
-
-// overrides returns the arguments that set these properties.
-func overrides(properties []string) []string {
-	var args []string
-	for _, p := range properties {
-		args = append(args, "--override", p)
-	}
-	return args
+	return blumfeld{nodes: process.NewNodes(process.Options{Binary: binary, Dir: dir, Port: port, Args: process.Overrides(properties...)})}, nil
 }
 
 // Kafka returns an Apache Kafka that keeps its data below dir. The broker is not started yet. Each
@@ -75,41 +65,14 @@ func KafkaPort() (int, error) {
 }
 
 type blumfeld struct {
-	options process.Options
-	running *process.Broker // nil if the broker did not start
+	nodes *process.Nodes
+	index int
 }
 
-func (b *blumfeld) Addr() string { return b.options.Addr() }
-
-func (b *blumfeld) Start(ctx context.Context) (err error) {
-	b.running, err = process.Start(ctx, b.options)
-	return err
-}
-
-func (b *blumfeld) Kill(context.Context) error { return b.running.Kill() }
-
-func (b *blumfeld) Stop() error {
-	if b.running == nil {
-		return nil // Start has already returned the error
-	}
-	return Stop(b.running)
-}
-
-// Stop shuts down a Blumfeld. It returns an error with the log if the broker had already ended, or if its exit code is not 0.
-func Stop(b *process.Broker) error {
-	select {
-	case <-b.Exited():
-		return fmt.Errorf("the broker ended before the test stopped it:\n%s", b.Stderr())
-	default:
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), stopWithin)
-	defer cancel()
-	code, err := b.Stop(ctx)
-	if err == nil && code != 0 {
-		err = fmt.Errorf("the broker's exit code is %d:\n%s", code, b.Stderr())
-	}
-	return err
-}
+func (b blumfeld) Addr() string                    { return b.nodes.Addrs()[b.index] }
+func (b blumfeld) Start(ctx context.Context) error { return b.nodes.Start(ctx, b.index) }
+func (b blumfeld) Kill(context.Context) error      { return b.nodes.Kill(b.index) }
+func (b blumfeld) Stop() error                     { return b.nodes.Stop(b.index) }
 
 type apacheKafka struct {
 	node       kafka.Node

@@ -26,13 +26,14 @@ type cluster struct {
 // ends broker 1, the second call ends broker 2, and so on. Start starts the killed brokers again. The parameters are
 // the same as for the function Blumfeld.
 func BlumfeldCluster(binary, dir string, properties ...string) (Broker, error) {
-	options, err := process.Cluster(binary, dir, clusterSize, overrides(append(replicated(), properties...))...)
+	options, err := process.Cluster(binary, dir, clusterSize, process.Overrides(append(replicated(), properties...)...)...)
 	if err != nil {
 		return nil, err
 	}
 	var members []Broker
-	for _, o := range options {
-		members = append(members, &blumfeld{options: o})
+	nodes := process.NewNodes(options...)
+	for i := range options {
+		members = append(members, blumfeld{nodes, i})
 	}
 	return &cluster{members: members, down: members}, nil
 }

@@ -116,25 +116,11 @@ func startBlumfeld(ctx context.Context, work string, settings []string) (broker,
 	if err != nil {
 		return broker{}, err
 	}
-	starting, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	var args []string
-	for _, s := range settings {
-		args = append(args, "--override", s)
-	}
-	b, err := process.Start(starting, process.Options{Binary: binary, Dir: filepath.Join(work, "data"), Port: port, Args: args})
-	if err != nil {
+	node := process.NewNodes(process.Options{Binary: binary, Dir: filepath.Join(work, "data"), Port: port, Args: process.Overrides(settings...)})
+	if err := node.Start(ctx, 0); err != nil {
 		return broker{}, err
 	}
-	return broker{addr: b.Addr(), end: func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-		defer cancel()
-		code, err := b.Stop(ctx)
-		if err == nil && code != 0 {
-			err = fmt.Errorf("the broker's exit code is %d:\n%s", code, b.Stderr())
-		}
-		return err
-	}}, nil
+	return broker{addr: node.Addrs()[0], end: func() error { return node.Stop(0) }}, nil
 }
 
 // served returns the lowest and highest version of each API key that a broker

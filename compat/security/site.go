@@ -41,7 +41,7 @@ type site struct {
 	nodes []node
 
 	admin *kgo.Client    // nil before the start
-	stops []func() error // one for each node that runs
+	stops []func() error // end the nodes that run
 }
 
 func newSite(dir, brokers string) (*site, error) {
@@ -154,24 +154,16 @@ func (s *site) start(ctx context.Context, cases []testCase) error {
 }
 
 func (s *site) startBlumfeld(ctx context.Context, binary string) error {
-	var voters []string
-	for i, n := range s.nodes {
-		voters = append(voters, fmt.Sprintf("%d@%s", i+1, n.addr(controllerListener)))
-	}
 	var options []process.Options
+	var controllers []string
 	for i, n := range s.nodes {
-		id := strconv.Itoa(i + 1)
-		o := process.Options{Binary: binary, Dir: filepath.Join(s.dir, id), Port: n[noTLSListener]}
-		for _, p := range append(s.properties(n), "node.id="+id, "controller.quorum.voters="+strings.Join(voters, ",")) {
-			o.Args = append(o.Args, "--override", p)
-		}
-		options = append(options, o)
+		dir := filepath.Join(s.dir, strconv.Itoa(i+1))
+		options = append(options, process.Options{Binary: binary, Dir: dir, Port: n[noTLSListener], Args: process.Overrides(s.properties(n)...)})
+		controllers = append(controllers, n.addr(controllerListener))
 	}
-	started, err := process.StartAll(ctx, options)
-	for _, b := range started {
-		s.stops = append(s.stops, func() error { return broker.Stop(b) })
-	}
-	return err
+	nodes := process.NewNodes(process.WithVoters(options, controllers)...)
+	s.stops = append(s.stops, func() error { return nodes.Stop(nodes.All()...) })
+	return nodes.Form(ctx)
 }
 
 func (s *site) startKafka(ctx context.Context) error {

@@ -32,6 +32,11 @@ func NewNodes(options ...Options) *Nodes {
 	return &Nodes{Options: options, Processes: make([]*Broker, len(options)), On: func(_ int, f func() error) error { return f() }}
 }
 
+// Add appends nodes that do not run yet. No other call may run at the same time.
+func (n *Nodes) Add(options ...Options) {
+	n.Options, n.Processes = append(n.Options, options...), append(n.Processes, make([]*Broker, len(options))...)
+}
+
 // ForTest returns nodes that are killed at the end of a test. A data race in a process fails the test, and a failed test shows the latest logs.
 func ForTest(t testing.TB, options ...Options) *Nodes {
 	n := NewNodes(options...)
