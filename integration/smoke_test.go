@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -25,15 +24,13 @@ func TestRecordsSurviveAKill(t *testing.T) {
 	n := startNodes(t, process.Options{Binary: binary(t), Dir: t.TempDir(), Port: port})
 	n.produce(50_000)
 	n.check()
-	n.kill(0)
-	n.start(0)
+	n.must(n.Kill(0))
+	n.must(n.Start(n.ctx, 0))
 	n.check()
 
 	// After a clean stop the broker starts without recovery.
-	if code, err := n.brokers[0].Stop(n.ctx); code != 0 || err != nil {
-		t.Fatalf("after SIGTERM: exit code %d, want 0; error: %v", code, err)
-	}
-	n.start(0)
+	n.must(n.Stop(0))
+	n.must(n.Start(n.ctx, 0))
 	n.check()
 }
 
@@ -46,11 +43,11 @@ func TestRecordsSurviveKillsOfThreeNodes(t *testing.T) {
 	}
 	n := startNodes(t, options...)
 	n.produce(5000)
-	n.kill(n.awaitInSync())
+	n.must(n.Kill(n.awaitInSync()))
 	n.produce(5000)
 	n.check()
-	n.kill(0, 1, 2)
-	n.start(0, 1, 2)
+	n.must(n.Kill(0, 1, 2))
+	n.must(n.Start(n.ctx, 0, 1, 2))
 	n.produce(5000)
 	n.check()
 }
@@ -59,66 +56,36 @@ const topic = "kept"
 
 // nodes are processes that all have a replica of the only partition of `topic`.
 type nodes struct {
-	t       *testing.T
-	ctx     context.Context
-	options []process.Options
-	brokers []*process.Broker
-	acked   []*kgo.Record // the producer has set their offsets and timestamps
+	*process.Nodes
+	t     *testing.T
+	ctx   context.Context
+	acked []*kgo.Record // the producer has set their offsets and timestamps
 }
 
 func startNodes(t *testing.T, options ...process.Options) *nodes {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	t.Cleanup(cancel)
-	n := &nodes{t: t, ctx: ctx, options: options, brokers: make([]*process.Broker, len(options))}
-	var all []int
 	for i := range options {
 		options[i].Args = append(options[i].Args, "--topic", fmt.Sprintf("%s:1:%d,min.insync.replicas=%d", topic, len(options), len(options)/2+1))
-		all = append(all, i)
 	}
-	n.start(all...)
+	n := &nodes{Nodes: process.ForTest(t, options...), t: t, ctx: ctx}
+	n.must(n.Form(ctx))
 	n.awaitInSync()
 	return n
 }
 
-// start starts some nodes at the same time. They are killed at the end of the test.
-func (n *nodes) start(indexes ...int) {
+func (n *nodes) must(err error) {
 	n.t.Helper()
-	var options []process.Options
-	for _, i := range indexes {
-		options = append(options, n.options[i])
-	}
-	started, err := process.StartAll(n.ctx, options)
-	for i, b := range started {
-		n.brokers[indexes[i]] = b
-		n.t.Cleanup(func() {
-			if err := b.Kill(); err != nil || strings.Contains(b.Stderr(), "DATA RACE") || n.t.Failed() {
-				n.t.Errorf("the broker on %s ends with the error %v and this log:\n%s", b.Addr(), err, b.Stderr())
-			}
-		})
-	}
 	if err != nil {
 		n.t.Fatal(err)
-	}
-}
-
-func (n *nodes) kill(indexes ...int) {
-	n.t.Helper()
-	for _, i := range indexes {
-		if err := n.brokers[i].Kill(); err != nil {
-			n.t.Fatal(err)
-		}
 	}
 }
 
 // client returns a client that the caller must close.
 func (n *nodes) client(opts ...kgo.Opt) *kgo.Client {
 	n.t.Helper()
-	var addrs []string
-	for _, o := range n.options {
-		addrs = append(addrs, o.Addr())
-	}
-	cl, err := kgo.NewClient(append(process.ClientOptions(addrs...), opts...)...)
+	cl, err := kgo.NewClient(append(process.ClientOptions(n.Addrs()...), opts...)...)
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -138,7 +105,7 @@ func (n *nodes) awaitInSync() (leader int) {
 			return err
 		}
 		p := resp.Topics[0].Partitions
-		if len(p) != 1 || p[0].Leader < 0 || len(p[0].ISR) != len(n.options) {
+		if len(p) != 1 || p[0].Leader < 0 || len(p[0].ISR) != len(n.Options) {
 			return fmt.Errorf("the topic has the partitions %+v", p)
 		}
 		leader = int(p[0].Leader) - 1

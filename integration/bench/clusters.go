@@ -18,11 +18,7 @@ var clusterSettings = []string{deletionDelay, "default.replication.factor=3", "m
 
 // blumfeldCluster returns a cluster that does not run yet. Only the first node gets the arguments `args`.
 func blumfeldCluster(binary, work string, args ...string) (*broker, error) {
-	var common []string
-	for _, s := range clusterSettings {
-		common = append(common, "--override", s)
-	}
-	options, err := process.Cluster(binary, filepath.Join(work, "blumfeld-cluster"), clusterSize, common...)
+	options, err := process.Cluster(binary, filepath.Join(work, "blumfeld-cluster"), clusterSize, process.Overrides(clusterSettings...)...)
 	if err != nil {
 		return nil, err
 	}

@@ -3,12 +3,8 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -26,28 +22,25 @@ func joinRows() []row {
 	}
 }
 
-// joinedCluster grows by --join.
+// joinedCluster grows by --join, to at most four nodes.
 type joinedCluster struct {
 	binary, dir string
+	options     []process.Options
 	nodes       []*broker
 }
 
 // add starts a node, and returns the time until it names itself to clients.
 func (c *joinedCluster) add(ctx context.Context) (time.Duration, error) {
-	port, err := process.FreePort()
+	var err error
+	if len(c.nodes) == 0 {
+		c.options, err = process.Joined(c.binary, c.dir, clusterSize+1, "--override", deletionDelay)
+	} else {
+		err = process.NewNodes(c.options...).WriteToken(ctx, 0)
+	}
 	if err != nil {
 		return 0, err
 	}
-	o := process.Options{Binary: c.binary, Dir: filepath.Join(c.dir, strconv.Itoa(len(c.nodes)+1)), Port: port, Args: []string{"--override", deletionDelay}}
-	if len(c.nodes) > 0 {
-		file := filepath.Join(c.dir, "join.token")
-		token, err := exec.CommandContext(ctx, c.binary, "token", "--log-dirs", c.nodes[0].dir).Output()
-		if err = errors.Join(err, os.WriteFile(file, token, 0o600)); err != nil {
-			return 0, fmt.Errorf("blumfeld token: %w", err)
-		}
-		o.Args = append(o.Args, "--join", c.nodes[0].addr, "--token-file", file)
-	}
-	b := blumfeldNode(o)
+	b := blumfeldNode(c.options[len(c.nodes)])
 	if err := b.start(ctx); err != nil {
 		return 0, err
 	}

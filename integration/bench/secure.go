@@ -54,9 +54,7 @@ func secureNode(binary, work string, args ...string) (*broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, property := range s.properties("") {
-		args = append(args, "--override", property)
-	}
+	args = append(args, process.Overrides(s.properties("")...)...)
 	return s.addTo(blumfeldNode(process.Options{Binary: binary, Dir: filepath.Join(work, fmt.Sprint("blumfeld-secure-", s.plainPort)), Port: s.plainPort, Args: args})), nil
 }
 

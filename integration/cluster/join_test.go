@@ -146,32 +146,20 @@ func (c *joined) awaitUnregistered(i int) {
 	})
 }
 
-// withoutJoin drops --join and the flags after it.
-func withoutJoin(args []string) []string {
-	if i := slices.Index(args, "--join"); i >= 0 {
-		return args[:i]
-	}
-	return args
-}
-
 // TestJoinedRestart ends all nodes together. They need neither the token nor the first broker to find each other again.
 func TestJoinedRestart(t *testing.T) {
 	t.Parallel()
 	c := newJoinedHere(t, 4)
 	w := c.joinAll()
 	for i := range c.options {
-		c.options[i].Args = withoutJoin(c.options[i].Args)
+		c.options[i].Join = ""
 	}
 	c.Killed(0, 1, 2, 3).End()
 	w.Progress(10)
 	c.awaitVoters(3)
 	c.awaitReplicas(3)
 
-	var stopping sync.WaitGroup
-	for i := range c.options {
-		stopping.Go(func() { c.Stop(i) })
-	}
-	stopping.Wait()
+	c.Check(c.run.Stop(c.run.All()...))
 	c.Start(1, 2, 3)
 	c.createTopic("without-the-first", 1)
 	c.Start(0)
@@ -215,7 +203,7 @@ func TestOnlyVoterMoves(t *testing.T) {
 	c.awaitReady(0)
 	c.createTopic("afterwards", 1)
 
-	c.options[2].Args = append(withoutJoin(c.options[2].Args), "--join", c.options[1].Addr(), "--token-file", c.tokenFile)
+	c.options[2].Join = c.options[1].Addr()
 	c.join(2)
 	c.awaitVoters(3)
 	c.CheckValues("kept", 1)

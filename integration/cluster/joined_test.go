@@ -25,10 +25,7 @@ import (
 )
 
 // joined is a cluster whose nodes come with --join, in the order of their indexes.
-type joined struct {
-	*nodes
-	tokenFile string
-}
+type joined struct{ *nodes }
 
 const (
 	// With the two internal topics, a cluster has 50 partitions. So five brokers can have equal shares.
@@ -43,23 +40,14 @@ const (
 // newJoined starts the first of the nodes. `first` are properties that only this one has.
 func newJoined(t *testing.T, network network, hosts []string, first ...string) *joined {
 	t.Helper()
-	dir := t.TempDir()
-	var options []process.Options
-	for i, host := range hosts {
-		port, err := process.FreePort()
-		if err != nil {
-			t.Fatal(err)
-		}
-		options = append(options, process.Options{Binary: binary, Dir: filepath.Join(dir, strconv.Itoa(i+1)), Host: host, Port: port, Args: append(overrides(
-			"offsets.topic.num.partitions=5", "transaction.state.log.num.partitions=5",
-		), "--log-level", "info")})
+	args := append(overrides("offsets.topic.num.partitions=5", "transaction.state.log.num.partitions=5"), "--log-level", "info")
+	options, err := process.JoinedOn(hosts, binary, t.TempDir(), args...)
+	if err != nil {
+		t.Fatal(err)
 	}
-	c := &joined{nodesWith(t, network, options), filepath.Join(dir, "join.token")}
+	c := &joined{nodesWith(t, network, options)}
 	c.Defaults = []kgo.Opt{kgo.RequestRetries(math.MaxInt32), kgo.RetryTimeout(wait.Limit)} // coordinators move, and some seeds do not run
-	options[0].Args = append(options[0].Args, overrides(first...)...)
-	for i := 1; i < len(options); i++ {
-		options[i].Args = append(options[i].Args, "--join", options[0].Addr(), "--token-file", c.tokenFile)
-	}
+	c.options[0].Args = append(c.options[0].Args, overrides(first...)...)
 	c.Start(0)
 	c.awaitReady(0)
 	return c
@@ -83,10 +71,7 @@ func (c *joined) command(args ...string) (out []byte, err error) {
 
 func (c *joined) writeToken() {
 	c.T.Helper()
-	c.Check(c.network.On(0, func() error {
-		token, err := c.command("token", "--listeners", "PLAINTEXT://"+c.options[0].Addr(), "--log-dirs", c.options[0].Dir)
-		return errors.Join(err, os.WriteFile(c.tokenFile, token, 0o600))
-	}))
+	c.Check(c.run.WriteToken(c.T.Context(), 0))
 }
 
 // join starts a newcomer, and waits until it serves.

@@ -9,12 +9,9 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"strings"
-	"sync"
 	"testing"
 
 	"blumfeld/integration/process"
-	"blumfeld/integration/wait"
 	"blumfeld/logstore/vfs"
 )
 
@@ -62,10 +59,11 @@ type nodes struct {
 // processes implements Nodes.
 type processes struct {
 	test    *testing.T
-	options []process.Options
 	network network
+	run     *process.Nodes
 
-	mu      sync.Mutex // guards `brokers`
+	// Short names for the two slices of `run`.
+	options []process.Options
 	brokers []*process.Broker
 }
 
@@ -117,18 +115,15 @@ func newNodesWithControllers(t *testing.T) *nodes {
 }
 
 func nodesWith(t *testing.T, network network, options []process.Options) *nodes {
-	p := &processes{test: t, network: network, options: options, brokers: make([]*process.Broker, len(options))}
-	t.Cleanup(func() {
-		for i, b := range p.brokers {
-			if b != nil {
-				b.Kill()
-				if t.Failed() {
-					t.Logf("log of node %d:\n%s", i+1, b.Stderr())
-				}
-			}
-		}
-	})
+	p := &processes{test: t, network: network, run: process.ForTest(t)}
+	p.run.On = network.On
+	p.add(options...)
 	return &nodes{New(t, p, *seed), p}
+}
+
+func (p *processes) add(options ...process.Options) {
+	p.run.Add(options...)
+	p.options, p.brokers = p.run.Options, p.run.Processes
 }
 
 func (p *processes) must(err error) {
@@ -138,19 +133,13 @@ func (p *processes) must(err error) {
 	}
 }
 
-func (p *processes) Addrs() (addrs []string) {
-	for _, o := range p.options {
-		addrs = append(addrs, o.Addr())
-	}
-	return addrs
-}
-
 func (p *processes) Dial(ctx context.Context, kind, address string) (net.Conn, error) {
 	return process.DialKilled(ctx, kind, address)
 }
 
+func (p *processes) Addrs() []string            { return p.run.Addrs() }
 func (p *processes) Dir(i int) (vfs.FS, string) { return vfs.OS{}, p.options[i].Dir }
-func (p *processes) Kill(i int)                 { p.must(p.brokers[i].Kill()) }
+func (p *processes) Kill(i int)                 { p.must(p.run.Kill(i)) }
 func (p *processes) Pause(i int)                { p.must(p.brokers[i].Pause()) }
 func (p *processes) Resume(i int)               { p.must(p.brokers[i].Resume()) }
 func (p *processes) Cut(l Link)                 { p.must(p.network.Cut(l.From, l.To)) }
@@ -158,35 +147,12 @@ func (p *processes) Heal(l Link)                { p.must(p.network.Heal(l.From, 
 
 func (p *processes) Start(indexes ...int) {
 	p.test.Helper()
-	ctx, cancel := context.WithTimeout(p.test.Context(), wait.Limit)
-	defer cancel()
-	var starting sync.WaitGroup
-	errs := make([]error, len(indexes))
-	for n, i := range indexes {
-		starting.Go(func() {
-			errs[n] = p.network.On(i, func() error {
-				b, err := process.Start(ctx, p.options[i])
-				if err != nil {
-					return err
-				}
-				p.mu.Lock()
-				defer p.mu.Unlock()
-				p.brokers[i] = b
-				return nil
-			})
-		})
-	}
-	starting.Wait()
-	p.must(errors.Join(errs...))
+	p.must(p.run.Start(p.test.Context(), indexes...))
 }
 
 func (p *processes) Stop(i int) {
 	p.test.Helper()
-	ctx, cancel := context.WithTimeout(p.test.Context(), wait.Limit)
-	defer cancel()
-	if code, err := p.brokers[i].Stop(ctx); err != nil || code != 0 {
-		p.test.Fatalf("node %d ended with exit code %d, error %v", i+1, code, err)
-	}
+	p.must(p.run.Stop(i))
 }
 
 // Explain makes each node write the stacks of its goroutines to its log. The failed test shows these logs.
@@ -201,13 +167,7 @@ func (p *processes) Explain() {
 // awaitReady waits until a node has printed that it is ready. This is later than its first response.
 func (c *nodes) awaitReady(i int) {
 	c.T.Helper()
-	wait.Until(c.T, fmt.Sprintf("node %d is ready", i+1), func() bool { return strings.HasPrefix(c.brokers[i].Stdout(), "Blumfeld ") })
+	c.Check(c.run.AwaitReady(c.T.Context(), i))
 }
 
-// overrides returns the arguments for some properties.
-func overrides(properties ...string) (args []string) {
-	for _, p := range properties {
-		args = append(args, "--override", p)
-	}
-	return args
-}
+var overrides = process.Overrides

@@ -4,7 +4,6 @@ package cluster
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -107,24 +106,15 @@ const allControllers = `\n1` + runningController + `2` + runningController + `3`
 
 // joinThree starts a joined cluster with three voters. `flags` returns the flags with which a command finds the files of a node.
 func joinThree(t *testing.T) (c *nodes, flags func(i int) []string) {
-	c = newNodes(t)
-	token := filepath.Join(t.TempDir(), "token")
+	options, err := process.Joined(binary, t.TempDir(), 3, "--log-level", "info")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c = nodesWith(t, loopback{}, options)
 	flags = func(i int) []string {
 		return overrides("log.dirs="+c.options[i].Dir, "listeners=PLAINTEXT://"+c.options[i].Addr())
 	}
-	for i := range 3 {
-		c.options[i].Args = []string{"--log-level", "info"}
-		if i > 0 {
-			c.options[i].Args = append(c.options[i].Args, "--join", c.options[0].Addr(), "--token-file", token)
-		}
-		c.Start(i)
-		c.awaitReady(i)
-		if i == 0 {
-			out, err := exec.CommandContext(t.Context(), binary, append([]string{"token"}, flags(0)...)...).Output()
-			c.Check(err)
-			c.Check(os.WriteFile(token, out, 0o600))
-		}
-	}
+	c.Check(c.run.Form(t.Context()))
 	for i := range 3 {
 		c.untilControllers(i, "", allControllers)
 	}

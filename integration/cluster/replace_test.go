@@ -176,7 +176,7 @@ func (c *nodes) addController() int {
 			o.Args[i] = bootstrapServers(a)
 		}
 	}
-	c.options, c.brokers = append(c.options, o), append(c.brokers, nil)
+	c.add(o)
 	return id - 1
 }
 

@@ -22,13 +22,11 @@ func TestManyReplicas(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		brokers, err := process.StartAll(ctx, nodes)
-		for _, b := range brokers {
-			t.Cleanup(func() { _ = b.Kill() })
-		}
-		if err != nil {
+		cluster := process.ForTest(t, nodes...)
+		if err := cluster.Form(ctx); err != nil {
 			t.Fatal(err)
 		}
+		brokers := cluster.Processes
 		topics := manyTopics(*manyReplicas)
 		createMany(ctx, t, client(t, brokers[0]), topics, 3)
 		writeEach(ctx, t, brokers[0], topics)
