@@ -1,7 +1,5 @@
 // The page `brokers` in a cluster: one broker is killed, and is then drained.
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
-import { createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { load } from '../node/harness.mjs'
 import { inspect } from './inspect.mjs'
@@ -11,20 +9,7 @@ const { Admin } = load('@platformatic/kafka')
 
 // Starts three nodes, and creates a topic with two replicas. A port 0 stands for any free port.
 export async function startCluster(suite, ports = [0, 0, 0]) {
-  const first = 7100 + 3 * Math.floor(Math.random() * 600) // below the ports that the system gives to the brokers
-  const probes = ports.map((_, i) => createServer().listen(first + i, '127.0.0.1'))
-  await Promise.all(probes.map(probe => once(probe, 'listening')))
-  const controllers = probes.map(probe => `127.0.0.1:${probe.address().port}`)
-  await Promise.all(probes.map(probe => once(probe.close(), 'close')))
-  const nodes = await Promise.all(['north', 'south', 'west'].map((rack, i) => {
-    const properties = {
-      'node.id': i + 1, 'broker.rack': rack, 'process.roles': 'broker,controller',
-      'broker.session.timeout.ms': 120000, // a busy machine must not fence a broker; a killed one is fenced at once
-      'controller.quorum.voters': controllers.map((address, n) => `${n + 1}@${address}`).join(),
-      listeners: `PLAINTEXT://localhost:${ports[i]},CONTROLLER://${controllers[i]}`,
-    }
-    return suite.startNode('--log-level=error', ...Object.entries(properties).map(([key, value]) => `--override=${key}=${value}`))
-  }))
+  const nodes = await suite.startNodes(ports)
   const tab = await suite.openTab(nodes[0].port)
   await tab.goto('brokers')
   await reloadUntil(tab, row(tab, /^\d up/).nth(2))
@@ -53,7 +38,7 @@ export async function brokers(suite) {
     await reloadUntil(tab, row(tab, /^3 up.* localhost:\d+ west \d+\.\d+\.\d+ \d+ 4 /))
   })
   await suite.test('a killed broker stays on the page and on the overview', async () => {
-    await nodes[2].kill()
+    nodes[2].kill()
     await reloadUntil(tab, row(tab, /^3 down localhost:\d+ west – 0 4 /))
     await tab.route('**/brokers', route => route.fulfill({ status: 204 })) // an update must not replace a link while Tab visits the links
     await inspect(tab)

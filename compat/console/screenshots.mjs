@@ -34,7 +34,7 @@ export async function screenshots(suite) {
   for (const [page, address] of pages) await shoot(suite, tab, page || 'overview', address)
 
   const cluster = await startCluster(suite, [9093, 9094, 9095])
-  await cluster.nodes[2].kill()
+  cluster.nodes[2].kill()
   await cluster.tab.setViewportSize(size)
   await shoot(suite, cluster.tab, 'brokers', 'brokers')
   await shoot(suite, cluster.tab, 'drain', 'drain?id=3')

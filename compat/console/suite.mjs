@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { mkdtempSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname } from 'node:path'
 
@@ -63,26 +64,29 @@ export class Suite {
   // Starts a temporary broker and returns its port. The broker ends when its standard input closes. This also happens if this process
   // is killed.
   async startBroker(...args) {
-    return (await this.startNode(...args)).port
+    const line = await this.#start(this.#blumfeld, ['--temporary', ...args])
+    return Number(/^Blumfeld serves on \S+:(\d+)/.exec(line)[1])
   }
 
-  // Like startBroker, but also returns a function that kills the broker. The script `run` deletes the data that a killed broker leaves.
-  async startNode(...args) {
+  // Starts a cluster of three. Each node has its port, and a function that kills it. The script `run` deletes the data.
+  async startNodes(ports) {
+    const work = dirname(this.#blumfeld)
+    const line = await this.#start(`${work}/cluster`, [this.#blumfeld, mkdtempSync(`${work}/data-`), ...ports])
+    return JSON.parse(line).map(({ port, pid }) => ({ port, kill: () => process.kill(pid, 'SIGKILL') }))
+  }
+
+  // Runs a program until the end of the suite, and returns its first output.
+  async #start(program, args) {
     const env = { ...process.env, TMPDIR: dirname(this.#blumfeld) }
-    const broker = spawn(this.#blumfeld, ['--temporary', ...args], { env, stdio: ['pipe', 'pipe', 'inherit'] })
-    const ended = once(broker, 'exit')
-    const [line] = await Promise.race([once(broker.stdout, 'data'), ended])
-    const port = /^Blumfeld serves on \S+:(\d+)/.exec(line)?.[1]
-    if (!port) throw new Error('the broker did not start; its standard error shows the reason')
+    const child = spawn(program, args, { env, stdio: ['pipe', 'pipe', 'inherit'] })
+    const ended = once(child, 'exit')
+    const [line] = await Promise.race([once(child.stdout, 'data'), ended])
+    if (!Buffer.isBuffer(line)) throw new Error('the broker did not start; its standard error shows the reason')
     this.later(async () => {
-      broker.stdin.destroy()
+      child.stdin.destroy()
       await ended
     })
-    const kill = async () => {
-      broker.kill('SIGKILL')
-      await ended
-    }
-    return { port: Number(port), kill }
+    return String(line)
   }
 
   // Opens a tab. Its relative addresses belong to the console of the broker with this port.
