@@ -177,15 +177,15 @@ const consumerCases = {
     same('0', (await read(k, 1, { seek: { 0: 1000 } }))[0].offset)
   },
 
+  // The fetch may wait longer than the case. So the record arrives only if it wakes the fetch.
   async waiting_consumer_wakes(k) {
     await create(k)
     await produce(k, ['first'])
-    const m = await member(k, { maxWaitTimeInMs: 4500 })
+    const m = await member(k, { maxWaitTimeInMs: 120_000, sessionTimeout: 150_000 })
+    m.left = true // a disconnect would wait for the last fetch
     await m.next(1)
-    const began = Date.now()
     await produce(k, ['wake'])
     same(['wake'], values(await m.next(1)))
-    same(true, Date.now() - began < 3000)
   },
 }
 

@@ -182,15 +182,14 @@ const consumerCases = {
     await refused(() => Promise.reject(failing.error), 'OFFSET_OUT_OF_RANGE')
   },
 
+  // The fetch may wait longer than the case. So the record arrives only if it wakes the fetch.
   async waiting_consumer_wakes(k) {
     await create(k)
     await produce(k, ['first'])
-    const m = await member(k, { maxWaitTime: 10_000 })
+    const m = await member(k, { maxWaitTime: 120_000, requestTimeout: 150_000 })
     await m.next(1)
-    const began = Date.now()
     await produce(k, ['wake'])
     same(['wake'], values(await m.next(1)))
-    same(true, Date.now() - began < 5000)
   },
 
   async lag(k) {

@@ -290,16 +290,15 @@ async def case_offset_out_of_range(k):
 
 
 async def case_waiting_consumer_wakes(k):
+    """The fetch may wait longer than the case. So the record arrives only if it wakes the fetch."""
     await create(k)
     tp = TopicPartition(k.topic, 0)
-    async with consumer(k, group_id=None, fetch_max_wait_ms=20000) as c:
+    async with consumer(k, group_id=None, fetch_max_wait_ms=120_000, request_timeout_ms=150_000) as c:
         c.assign([tp])
         waiting = asyncio.ensure_future(c.getone())
         await c.end_offsets([tp])  # gives the client time to send its first fetch
-        began = time.monotonic()
         await produce(k, b"wake")
         same(b"wake", (await asyncio.wait_for(waiting, PATIENCE_S)).value)
-        assert time.monotonic() - began < 15
 
 
 # --- groups ------------------------------------------------------------------------------------

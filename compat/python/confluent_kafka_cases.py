@@ -214,14 +214,14 @@ def case_end_of_partition(k):
 
 
 def case_waiting_consumer_wakes(k):
+    """The fetch may wait longer than the case. So the record arrives only if it wakes the fetch."""
     create(k)
-    c = consumer(k, fetch_wait_max_ms=8000, enable_partition_eof=True)
+    produce(k, b"first")
+    c = consumer(k, fetch_wait_max_ms=120_000, socket_timeout_ms=150_000)
     c.assign([TopicPartition(k.topic, 0, OFFSET_BEGINNING)])
-    same(KafkaError._PARTITION_EOF, until(lambda: c.poll(0.1)).error().code())
-    began = time.monotonic()
+    same([b"first"], values(poll(c, 1)))
     produce(k, b"wake")
     same([b"wake"], values(poll(c, 1)))
-    assert time.monotonic() - began < 4
 
 
 # --- groups ------------------------------------------------------------------------------------
