@@ -15,7 +15,7 @@ var (
 	markdownLink    = regexp.MustCompile(`\]\(([^)\s]+)\)|\b(?:src|srcset)="([^"]+)"`)
 	markdownHeading = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	notInAnchor     = regexp.MustCompile(`[^\pL\pN _-]`)
-	pageInText      = regexp.MustCompile(`docs/[\w-]+\.md(?:#[\w-]+)?`)
+	pageInText      = regexp.MustCompile(`docs/[\w-]+\.(?:md|csv|svg)(?:#[\w-]+)?`)
 )
 
 // Each relative link in a Markdown file, and each mention of a page in any other file, leads to a file and a heading that exist.
@@ -52,7 +52,7 @@ func TestLinksResolve(t *testing.T) {
 	}
 }
 
-// README ends with a table that has a row for each page.
+// README ends with a table that lists each page under a task.
 func TestReadmeListsAllPages(t *testing.T) {
 	repository := os.DirFS("..")
 	readme, err := fs.ReadFile(repository, "README.md")
