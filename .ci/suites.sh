@@ -5,7 +5,7 @@
 results=.ci/results/${0##*/}
 [[ ${FAILED:-} == 1 ]] || rm -rf "$results"
 mkdir -p "$results" || exit 1
-suites=()
+suites=() earlier='' left_out=''
 trap 'exit 130' INT
 
 # Go would repeat the cached verdict of a test, although the program that this test builds has changed.
@@ -36,7 +36,10 @@ suite() {
   local name=$1 began=$SECONDS verdict=passed
   shift
   suites+=("$name")
-  ! passed "$name" || return 0
+  if passed "$name"; then
+    earlier+="$name "
+    return
+  fi
   printf '\n=== %s: %s\n' "$name" "$*"
   rm -f "$results/$name.verdict"
   "$@" 2>&1 | tee "$results/$name.log" || verdict=FAILED
@@ -68,6 +71,8 @@ summary() {
     cat "$results/$name.verdict"
     client_rows "$name" | awk -v suite="$name" '$1 != suite { printf "      %-17s %5d s\n", $1, $5 }'
   done
+  [[ ! $earlier ]] || printf '=== from an earlier run: %s\n' "$earlier"
+  [[ ! $left_out ]] || printf '=== NOT RUN: %s\n' "$left_out"
   for name in "${suites[@]}"; do
     ! passed "$name" || continue
     failed=$((failed + 1))
