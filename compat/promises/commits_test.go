@@ -50,7 +50,7 @@ func build(dir string) error {
 		name, source, _ := strings.Cut(strings.TrimSpace(line), " ")
 		commits[name] = version{source, filepath.Join(source, "blumfeld")}
 	}
-	today.binary, err = process.Build(context.Background(), dir)
+	today.binary, err = process.Build(context.Background(), dir, "-ldflags=-w") // -w halves the time of the linker
 	return err
 }
 
@@ -65,6 +65,11 @@ func output(t *testing.T, dir, name string, args ...string) string {
 	}
 	check(t, err)
 	return string(out)
+}
+
+func readFile(t *testing.T, path ...string) string {
+	t.Helper()
+	return string(must(os.ReadFile(filepath.Join(path...)))(t))
 }
 
 func check(t *testing.T, err error) {

@@ -18,11 +18,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"blumfeld/integration/process"
 	"blumfeld/integration/wait"
 )
 
-// data is a single node with all kinds of data that its first program can store, and the clients that have written them.
+// data is a node or a cluster with all kinds of data that its first program can store, and the clients that have written them.
 type data struct {
 	*nodes
 	versions *kversion.Versions // of the first program; later programs get the same requests
@@ -30,17 +32,24 @@ type data struct {
 	ordersID [16]byte
 	open     *kgo.Client    // has the open transaction
 	members  []func() error // each sends the heartbeat of a member of a group
+
+	// From format 4 on:
+	highestID int        // of a schema that is deleted
+	token     scram.Auth // a delegation token, with --secure
 }
 
-// startFilled starts a node and fills it. No session and no transaction ends by itself during the test.
-func startFilled(t *testing.T, binary string, args ...string) *data {
-	args = append(args, overrides("group.initial.rebalance.delay.ms=0", "group.streams.initial.rebalance.delay.ms=0",
-		"log.flush.offset.checkpoint.interval.ms=200")...)
+// startFilled starts nodes and fills them. No session and no transaction ends by itself during the test.
+func startFilled(t *testing.T, options []process.Options) *data {
+	args := process.Overrides("group.initial.rebalance.delay.ms=0", "group.streams.initial.rebalance.delay.ms=0",
+		"log.flush.offset.checkpoint.interval.ms=200")
 	for _, kind := range []string{"consumer", "share", "streams"} {
-		args = append(args, overrides("group."+kind+".session.timeout.ms=900000", "group."+kind+".max.session.timeout.ms=900000",
+		args = append(args, process.Overrides("group."+kind+".session.timeout.ms=900000", "group."+kind+".max.session.timeout.ms=900000",
 			"group."+kind+".assignment.interval.ms=0")...)
 	}
-	d := &data{nodes: startNodes(t, singleNode(t, binary, args...))}
+	for i := range options {
+		options[i].Args = slices.Concat(options[i].Args, args)
+	}
+	d := &data{nodes: startNodes(t, options)}
 	d.versions = kversion.FromApiVersionsResponse(must(kmsg.NewPtrApiVersionsRequest().RequestWith(limited(t), d.client()))(t))
 	d.cl = d.client(kgo.MaxVersions(d.versions))
 	d.writeTopics()
@@ -76,7 +85,11 @@ func send[Response kmsg.Response](d *data, req kmsg.Request) (resp Response) {
 func try[Response kmsg.Response](d *data, req kmsg.Request) (Response, error) {
 	to := kmsg.Requestor(d.cl)
 	if key := kmsg.Key(req.Key()); key == kmsg.StreamsGroupHeartbeat || key == kmsg.StreamsGroupDescribe { // kgo cannot route them
-		to = d.cl.SeedBrokers()[0]
+		found := send[*kmsg.FindCoordinatorResponse](d, &kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"streams"}})
+		to = d.cl.Broker(int(found.Coordinators[0].NodeID))
+	}
+	if req.Key() == kmsg.DescribeConfigs.Int16() { // a topic inherits from the broker that answers
+		to = d.cl.Broker(1)
 	}
 	answer, err := to.Request(limited(d.t), req)
 	resp, _ := answer.(Response)
@@ -115,10 +128,12 @@ func (d *data) writeTopics() {
 	send[kmsg.Response](d, &kmsg.DeleteRecordsRequest{TimeoutMillis: 60_000, Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: "orders",
 		Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: 1, Offset: 1}}}}})
 	// As in Kafka, only the next checkpoint stores the new log start offset.
-	wait.Until(d.t, "the checkpoint of the log start offset", func() bool {
-		checkpoint, _ := os.ReadFile(filepath.Join(d.options[0].Dir, "log-start-offset-checkpoint"))
-		return strings.Contains(string(checkpoint), "orders 1 1\n")
-	})
+	for _, o := range d.Options {
+		wait.Until(d.t, "the checkpoint of the log start offset", func() bool {
+			checkpoint, _ := os.ReadFile(filepath.Join(o.Dir, "log-start-offset-checkpoint"))
+			return strings.Contains(string(checkpoint), "orders 1 1\n")
+		})
+	}
 	send[kmsg.Response](d, &kmsg.DeleteTopicsRequest{TimeoutMillis: 60_000, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: kmsg.StringPtr("deleted")}}})
 }
 

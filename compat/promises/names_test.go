@@ -14,12 +14,17 @@ import (
 	"testing"
 )
 
-// packages are the packages whose exported names stay, by their paths.
+// packages are the packages whose exported names stay, by their paths: kafkatest, and all of the product that other modules can import.
 type packages map[string]*types.Package
 
 func loadPackages(t *testing.T, v version) packages {
-	files := matches(`(?m)^(\S+) (.+)`, output(t, v.source, "go", "list", "-export", "-f", `{{if ne .Name "main"}}{{.ImportPath}} {{.Export}}{{end}}`,
-		"./broker/...", "./protocol/...", "./logstore/...", "./controller/...", "./integration/kafkatest"))
+	args := []string{"list", "-buildvcs=false", "-export", "-f", `{{if ne .Name "main"}}{{.ImportPath}} {{.Export}}{{end}}`, "./integration/kafkatest"}
+	for _, entry := range must(os.ReadDir(v.source))(t) {
+		if name := entry.Name(); entry.IsDir() && name[0] != '.' && name != "compat" && name != "integration" {
+			args = append(args, "./"+name+"/...")
+		}
+	}
+	files := matches(`(?m)^(\S+) (.+)`, output(t, v.source, "go", args...))
 	compiled := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(files[path]) })
 	all := packages{}
 	for path := range files {

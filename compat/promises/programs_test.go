@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -22,7 +21,8 @@ import (
 func TestPrograms(t *testing.T) {
 	released := commits["released"]
 	for name, describe := range map[string]func(*testing.T, version) facts{
-		"flags": flags, "commands": commands, "container variables": containerVariables, "test packages": testPackages,
+		"commands and flags": commands, "names of variables and JSON fields": namesInSource, "declared metrics": declaredMetrics,
+		"chart values": chartValues, "container variables": containerVariables, "test packages": testPackages,
 	} {
 		t.Run(name, func(t *testing.T) { check(t, describe(t, released).keptIn(describe(t, today))) })
 	}
@@ -31,11 +31,21 @@ func TestPrograms(t *testing.T) {
 		check(t, exportedNames(loadPackages(t, released), now).keptIn(exportedNames(now, now)))
 	})
 
-	before, now := startFilled(t, released.binary, debugAddress(t)...), startFilled(t, today.binary, debugAddress(t)...)
-	for name, describe := range map[string]func(*testing.T, *data) facts{
-		"first line": firstLine, "properties": properties, "API versions": apiVersions, "HTTP routes": routes, "metrics": metrics,
+	t.Run("JSON of commands for four nodes", func(t *testing.T) { check(t, clusterJSON(t, released).keptIn(clusterJSON(t, today))) })
+
+	start := func(v version) *data {
+		return startFilled(t, singleNode(t, v.binary, append(debugAddress(t), withACLs...)...)).addFormat4()
+	}
+	before, now := start(released), start(today)
+	// The order is fixed, because requests change the data and make metrics appear.
+	for _, c := range []struct {
+		name     string
+		describe func(*testing.T, *data) facts
+	}{
+		{"first line", firstLine}, {"properties", properties}, {"API versions", apiVersions}, {"HTTP routes", routes},
+		{"routes of the registry", registryRoutes}, {"JSON of commands", commandJSON}, {"metrics", metrics},
 	} {
-		t.Run(name, func(t *testing.T) { check(t, describe(t, before.in(t)).keptIn(describe(t, now.in(t)))) })
+		t.Run(c.name, func(t *testing.T) { check(t, c.describe(t, before.in(t)).keptIn(c.describe(t, now.in(t)))) })
 	}
 }
 
@@ -55,27 +65,11 @@ func matches(pattern, text string) facts {
 	return f
 }
 
-// flags has the type and the default of each flag.
-func flags(t *testing.T, v version) facts {
-	f := facts{}
-	for _, entry := range regexp.MustCompile(`(?m)^ {2,6}(-\w, )?--`).Split(output(t, ".", v.binary, "--help"), -1)[1:] {
-		head, _, _ := strings.Cut(entry, "  ")
-		name, kind, _ := strings.Cut(head, " ")
-		f["--"+name] = kind + " " + regexp.MustCompile(`\(default .*\)`).FindString(strings.Join(strings.Fields(entry), " "))
-	}
-	return f
-}
-
-// commands has the arguments of each command.
-func commands(t *testing.T, v version) facts {
-	return matches(`(?m)^(?:usage:)? +blumfeld ([\w-]+)(.*)\[flags\]`, output(t, ".", v.binary, "--help"))
-}
-
 // firstLine has the first line of the standard output, without the parts that differ between two starts.
 func firstLine(t *testing.T, d *data) facts {
-	wait.Until(t, "the first line", func() bool { return strings.Contains(d.running[0].Stdout(), "\n") })
-	line, _, _ := strings.Cut(d.running[0].Stdout(), "\n")
-	line = strings.NewReplacer(d.options[0].Addr(), "ADDRESS", d.options[0].Dir, "DIR").Replace(line)
+	wait.Until(t, "the first line", func() bool { return strings.Contains(d.Processes[0].Stdout(), "\n") })
+	line, _, _ := strings.Cut(d.Processes[0].Stdout(), "\n")
+	line = strings.NewReplacer(d.Options[0].Addr(), "ADDRESS", d.Options[0].Dir, "DIR").Replace(line)
 	return facts{"the first line": regexp.MustCompile(` in [\d.]+\S*s,`).ReplaceAllString(line, " in TIME,")}
 }
 
@@ -117,8 +111,8 @@ func containerVariables(t *testing.T, v version) facts {
 	t.Setenv("CLUSTER_ID", "4L6g3nShT-eMCtK--X86sw")
 	t.Setenv("KAFKA_CREATE_TOPICS", "orders:3:1")
 	d := start(v.binary, "--container")
-	wait.Until(t, "the line for which testcontainers waits", func() bool { return strings.Contains(d.running[0].Stdout(), "Kafka Server started") })
-	f := matches(`(For programs that wait for Apache Kafka): (.*)`, d.running[0].Stdout())
+	wait.Until(t, "the line for which testcontainers waits", func() bool { return strings.Contains(d.Processes[0].Stdout(), "Kafka Server started") })
+	f := matches(`(For programs that wait for Apache Kafka): (.*)`, d.Processes[0].Stdout())
 	meta := send[*kmsg.MetadataResponse](d, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr("orders")}}})
 	f["CLUSTER_ID"], f["KAFKA_CREATE_TOPICS"] = asText(meta.ClusterID), fmt.Sprint(len(meta.Topics[0].Partitions), " partitions")
 	for _, c := range d.describe(kmsg.ConfigResourceTypeBroker, "1") {
@@ -160,19 +154,25 @@ func request(t *testing.T, method, url string) *http.Response {
 // routes requests each route in the source of the released version, and has the status and the type of the responses. A form
 // without its token gets 403, but only if the route exists.
 func routes(t *testing.T, d *data) facts {
-	const query = "?name=orders&partition=0&offset=0&key=retention.ms&seconds=1"
+	const query = "?name=orders&partition=0&offset=0&key=retention.ms&seconds=1&q=apples&id=1"
 	f := facts{}
 	for file, base := range map[string]string{
-		"broker/web/web.go": d.options[0].Addr(), "broker/console/console.go": d.options[0].Addr() + "/console", "broker/debug.go": d.options[0].Args[1],
+		"broker/web/web.go": d.Options[0].Addr(), "broker/console/console.go": d.Options[0].Addr() + "/console", "broker/server/debug.go": d.Options[0].Args[1],
 	} {
-		source := must(os.ReadFile(filepath.Join(commits["released"].source, file)))(t)
-		for _, m := range regexp.MustCompile(`(?m)^\s*(?:\{|mux\.Handle\w*\()"(POST)?(?:GET)? ?(/[^"{]*)`).FindAllStringSubmatch(string(source), -1) {
+		found := regexp.MustCompile(`(?m)^\s*(?:\{|mux\.Handle\w*\()"(POST)?(?:GET)? ?(/[^"{]*)`).FindAllStringSubmatch(readFile(t, commits["released"].source, file), -1)
+		if len(found) == 0 {
+			t.Errorf("%s has no route", file)
+		}
+		for _, m := range found {
 			method, url := http.MethodGet, "http://"+base+m[2]+query
 			if m[1] != "" {
 				method = m[1]
 			}
 			if strings.Contains(m[2], "group") || m[2] == "/reset" {
 				url = strings.Replace(url, "name=orders", "name=no+members", 1)
+			}
+			if m[2] == "/subject" || m[2] == "/schema" || m[2] == "/difference" {
+				url = strings.Replace(url, "name=orders", "name=shop-value&version=2", 1)
 			}
 			resp := request(t, method, url)
 			f[fmt.Sprint(method, " ", m[2], " of ", file)] = resp.Status + ", " + resp.Header.Get("Content-Type")
@@ -184,12 +184,17 @@ func routes(t *testing.T, d *data) facts {
 // metrics has the type of each metric, and the names of the labels of each series.
 func metrics(t *testing.T, d *data) facts {
 	var page strings.Builder
-	must(io.Copy(&page, request(t, http.MethodGet, "http://"+d.options[0].Addr()+"/metrics").Body))(t)
+	must(io.Copy(&page, request(t, http.MethodGet, "http://"+d.Options[0].Addr()+"/metrics").Body))(t)
 	f := matches(`(?m)^# TYPE (\S+) (\S+)`, page.String())
 	for series := range matches(`(?m)^(\w+\{.*\})( )`, page.String()) {
 		f[regexp.MustCompile(`="(\\.|[^"\\])*"`).ReplaceAllString(series, "")] = ""
 	}
 	return f
+}
+
+// declaredMetrics also has the metrics that a healthy single node does not show. The page is generated from their declarations.
+func declaredMetrics(t *testing.T, v version) facts {
+	return matches("(?m)^\\| `(blumfeld_\\w+)` \\| (\\w+ \\|[^|]*)", readFile(t, v.source, "docs/metrics.md"))
 }
 
 // testPackages has the names and the public declarations of the packages for Python, JavaScript and Java.
@@ -198,18 +203,23 @@ func testPackages(t *testing.T, v version) facts {
 	for file, declaration := range map[string]string{
 		"python/METADATA":         `^Name: .*`,
 		"python/entry_points.txt": `^\S.*`,
-		"python/__init__.py":      `^def [a-z]\w*`,
+		"python/__init__.py":      `^(def [a-z]|class [A-Z])\w*`,
 		"node/package.json":       `^  "name": "[^"]*"`,
 		"node/index.d.ts":         `^ *[a-z].*`,
 		"java/pom.xml":            `^  <(groupId|artifactId)>.*`,
 		"java/src/main/java/blumfeld/kafkatest/KafkaBroker.java": `^ *(package .*|public final class \w+|public .*\))`,
 	} {
-		found := regexp.MustCompile("(?m)"+declaration).FindAllString(string(must(os.ReadFile(filepath.Join(v.source, "integration/dist", file)))(t)), -1)
+		found := regexp.MustCompile("(?m)"+declaration).FindAllString(readFile(t, v.source, "integration/dist", file), -1)
 		if len(found) == 0 {
 			t.Errorf("%s in %s has no declaration", file, v.source)
 		}
 		for _, line := range found {
 			f[file+": "+strings.TrimSpace(line)] = ""
+		}
+	}
+	for function, parameters := range matches(`(?m)^def ([a-z]\w*)\((.+)\)`, readFile(t, v.source, "integration/dist/python/__init__.py")) {
+		for p := range strings.SplitSeq(parameters, ", ") {
+			f["the parameter "+p+" of Python's "+function] = ""
 		}
 	}
 	return f

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"blumfeld/integration/process"
 	"blumfeld/integration/wait"
 )
 
@@ -23,37 +24,62 @@ import (
 // another kill, and the clients must be able to continue.
 func TestStoredData(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(commits)) {
-		if !strings.HasPrefix(name, "format-") {
+		var format int
+		if _, err := fmt.Sscanf(name, "format-%d", &format); err != nil {
 			continue
 		}
-		t.Run(name, func(t *testing.T) {
-			d := startFilled(t, commits[name].binary)
-			before := d.read()
-			d.wantTransactions("committed")
-			d.options[0].Binary = today.binary
-			for range 2 { // the first start migrates, the second one reads the result
-				d.kill(0)
-				d.start(0)
-				d.cl = d.client(kgo.MaxVersions(d.versions))
-				after := d.read()
-				check(t, before.keptIn(after))
-				if maps.DeleteFunc(after, func(name, _ string) bool { return before[name] != "" }); len(after) > 0 {
-					t.Fatalf("the old broker did not have %q", after)
-				}
-			}
-			for _, heartbeat := range d.members {
-				check(t, heartbeat())
-			}
-			d.endTransaction(d.open, "open", true)
-			d.wantTransactions("committed", "open")
-			if d.serves(kmsg.ShareGroupHeartbeat) {
-				d.share(len(unfinishedJobs), func(r *kgo.Record) {
-					if !slices.Contains(unfinishedJobs, r.Offset) {
-						t.Errorf("the share group gets the finished record %d again", r.Offset)
-					}
-				})
+		old := commits[name].binary
+		if format < 4 {
+			t.Run(name, func(t *testing.T) { startFilled(t, singleNode(t, old)).wantKept() })
+			continue
+		}
+		t.Run(name, func(t *testing.T) { startFilled(t, singleNode(t, old, withACLs...)).addFormat4().wantKept() })
+		t.Run(name+" with logins", func(t *testing.T) { startFilled(t, singleNode(t, old, withLogins...)).addFormat4().wantKept() })
+		t.Run(name+" on three joined nodes", func(t *testing.T) {
+			options := must(process.Joined(old, t.TempDir(), 4, withLogins...))(t)
+			d := startFilled(t, options[:3]).addFormat4()
+			d.wantKept()
+			d.awaitVoters()
+
+			// A newcomer needs the token, the authorities and the highest node id that the old program has stored.
+			options[3].Binary = today.binary
+			check(t, process.ForTest(t, options[3]).Start(t.Context(), 0))
+			wait.For(t, func() error {
+				_, err := kmsg.NewPtrMetadataRequest().RequestWith(limited(t), d.cl.Broker(4))
+				return err
+			})
+		})
+	}
+}
+
+func (d *data) wantKept() {
+	t := d.t
+	before := d.read()
+	d.wantTransactions("committed")
+	for range 2 { // the first start migrates, the second one reads the result
+		d.crash()
+		d.cl = d.client(kgo.MaxVersions(d.versions))
+		d.awaitInSync(d.cl)
+		after := d.read()
+		check(t, before.keptIn(after))
+		if maps.DeleteFunc(after, func(name, _ string) bool { return before[name] != "" }); len(after) > 0 {
+			t.Fatalf("the old broker did not have %q", after)
+		}
+	}
+	for _, heartbeat := range d.members {
+		check(t, heartbeat())
+	}
+	d.endTransaction(d.open, "open", true)
+	d.wantTransactions("committed", "open")
+	if d.serves(kmsg.ShareGroupHeartbeat) {
+		d.share(len(unfinishedJobs), func(r *kgo.Record) {
+			if !slices.Contains(unfinishedJobs, r.Offset) {
+				t.Errorf("the share group gets the finished record %d again", r.Offset)
 			}
 		})
+	}
+	if d.hasFormat4() {
+		d.useFormat4()
 	}
 }
 
@@ -110,6 +136,9 @@ func (d *data) read() facts {
 		if d.serves(kmsg.Key(req.Key())) {
 			f[kmsg.NameForKey(req.Key())] = asText(send[kmsg.Response](d, req))
 		}
+	}
+	if d.hasFormat4() {
+		d.readFormat4(f)
 	}
 	return f
 }

@@ -27,37 +27,56 @@ var seed = flag.Uint64("seed", 1, "seed of the random choices of the clients; 0:
 
 var formatRaised = regexp.MustCompile(`the cluster now uses a newer format.* format=4\b`)
 
-// TestUpdate updates the nodes of a cluster from the released version to today's, one after the other, while clients work. A node can
-// go back as long as another node has the old program. The format rises with the last update. At the end all nodes are killed. No
-// acknowledged record, transaction or committed offset may be lost.
+// TestUpdate updates the nodes of a cluster to today's version, one after the other, while clients work. At the end all nodes are killed. No
+// acknowledged record, transaction, committed offset or schema may be lost.
+//
+// From format 3, a node can go back as long as another node has the old program, and the format rises with the last update. The released
+// version has today's format, so it can also come back afterwards.
 func TestUpdate(t *testing.T) {
-	old, today := commits["released"].binary, today.binary
-	args := append(overrides(append(members.BrokerSettings(true), "group.min.session.timeout.ms=1000",
+	old, released, today := commits["format-3"].binary, commits["released"].binary, today.binary
+	args := append(process.Overrides(append(members.BrokerSettings(true), "group.min.session.timeout.ms=1000",
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms=500", "log.segment.bytes=1048576")...), "--log-level", "info")
 
-	t.Run("three nodes", func(t *testing.T) {
+	t.Run("three nodes from format 3", func(t *testing.T) {
 		u := startUpdate(t, must(process.Cluster(old, t.TempDir(), 3, args...))(t))
-		u.replace(0, today, u.stop)
-		u.replace(1, today, u.kill)
-		u.replace(0, old, u.kill)
-		u.replace(2, today, u.stop)
-		u.replace(1, old, u.stop)
-		u.replace(0, today, u.stop)
-		u.finish(1, u.stop)
+		u.replace(0, today, u.Stop)
+		u.replace(1, today, u.Kill)
+		u.replace(0, old, u.Kill)
+		u.replace(2, today, u.Stop)
+		u.replace(1, old, u.Stop)
+		u.replace(0, today, u.Stop)
+		u.finish(1, u.Stop)
 	})
-	t.Run("one role each", func(t *testing.T) { // the nodes 0 to 2 are brokers, the others are controllers
+	t.Run("six nodes with one role each from format 3", func(t *testing.T) { // the nodes 0 to 2 are brokers, the others are controllers
 		u := startUpdate(t, must(process.ClusterWithControllers(old, t.TempDir(), 3, 3, args...))(t))
 		for _, i := range []int{0, 3, 1, 4, 2} {
-			u.replace(i, today, u.stop)
+			u.replace(i, today, u.Stop)
 		}
-		u.replace(4, old, u.kill)
-		u.replace(5, today, u.stop)
-		u.finish(4, u.stop)
+		u.replace(4, old, u.Kill)
+		u.replace(5, today, u.Stop)
+		u.finish(4, u.Stop)
 	})
-	t.Run("a single node", func(t *testing.T) {
+	t.Run("a single node from format 3", func(t *testing.T) {
 		u := startUpdate(t, singleNode(t, old, args...))
-		u.finish(0, u.kill)
+		u.finish(0, u.Kill)
 	})
+
+	t.Run("a single node", func(t *testing.T) {
+		u := startUpdate(t, singleNode(t, released, args...))
+		u.replace(0, today, u.Kill)
+		u.replace(0, released, u.Stop)
+		u.check()
+	})
+	t.Run("three nodes", func(t *testing.T) {
+		u := startUpdate(t, must(process.Cluster(released, t.TempDir(), 3, args...))(t))
+		u.replace(0, today, u.Stop)
+		u.replace(1, today, u.Kill)
+		u.replace(2, today, u.Stop)
+		u.replace(0, released, u.Kill)
+		u.check()
+	})
+	t.Run("three joined nodes", func(t *testing.T) { updateJoined(t) })
+	t.Run("three joined nodes with logins", func(t *testing.T) { updateJoined(t, withLogins...) })
 }
 
 // update is a cluster during an update, with its clients.
@@ -67,6 +86,8 @@ type update struct {
 	writers *writers
 	txns    *workload.Run // transactions, also with offsets of groups
 	groups  *members.Run  // groups of all kinds
+
+	founders []*process.Broker // the first processes, which give a new cluster their own format
 }
 
 // idleGroup has an offset that only the old program has written.
@@ -78,7 +99,7 @@ func startUpdate(t *testing.T, options []process.Options) *update {
 	chosen := cmp.Or(*seed, rand.Uint64())
 	t.Logf("-seed %d", chosen)
 	u := &update{nodes: startNodes(t, options)}
-	u.cl = u.client()
+	u.cl, u.founders = u.client(), slices.Clone(u.Processes)
 	minISR := min(int(u.replicas), 2)
 	topicID := u.createTopic(u.cl, topic, partitions, "min.insync.replicas", fmt.Sprint(minISR))
 	u.writers = startWriters(u.nodes, topic, partitions)
@@ -118,61 +139,56 @@ func (u *update) work() {
 	u.awaitInSync(u.cl)
 }
 
-// replace ends a node and starts it with another program. Another node has the old program, so the format must not rise.
-func (u *update) replace(i int, program string, end func(int)) {
+// replace ends a node and starts it with another program. The format must not rise.
+func (u *update) replace(i int, program string, end func(...int) error) {
 	u.t.Helper()
 	u.restart(i, program, end)
 	u.work()
-	for n, b := range u.running {
-		if formatRaised.MatchString(b.Stderr()) {
-			u.t.Fatalf("node %d has raised the format, although a node has the old program", n+1)
+	for n, b := range u.Processes {
+		if !slices.Contains(u.founders, b) && formatRaised.MatchString(b.Stderr()) {
+			u.t.Fatalf("node %d has raised the format too early", n+1)
 		}
 	}
 }
 
-func (u *update) restart(i int, program string, end func(int)) {
+func (u *update) restart(i int, program string, end func(...int) error) {
 	u.t.Helper()
 	name := "old"
 	if program == today.binary {
 		name = "new"
 	}
 	u.t.Logf("%s: node %d gets the %s program", time.Now().Format(time.TimeOnly), i+1, name)
-	end(i)
+	check(u.t, end(i))
 	if u.replicas > 1 {
 		u.writers.progress()
 	}
-	u.options[i].Binary = program
-	u.start(i)
+	u.Options[i].Binary = program
+	check(u.t, u.Start(u.t.Context(), i))
 }
 
-// finish updates the last node. Then it kills all nodes, starts them again, and checks the histories of the clients.
-func (u *update) finish(last int, end func(int)) {
-	old := u.options[last].Binary
+// finish updates the last node. The format must rise, and lock the old program out.
+func (u *update) finish(last int, end func(...int) error) {
+	old := u.Options[last].Binary
 	u.restart(last, today.binary, end)
-	for i, b := range u.running {
+	for i, b := range u.Processes {
 		wait.Until(u.t, fmt.Sprintf("node %d logs the new format", i+1), func() bool { return formatRaised.MatchString(b.Stderr()) })
 	}
 	u.work()
 
 	// The last broker and the last node differ if the nodes have one role each.
-	for _, i := range slices.Compact([]int{int(u.replicas) - 1, len(u.options) - 1}) {
-		u.restart(i, today.binary, func(i int) {
-			u.stop(i)
+	for _, i := range slices.Compact([]int{int(u.replicas) - 1, len(u.Options) - 1}) {
+		u.restart(i, today.binary, func(...int) error {
+			check(u.t, u.Stop(i))
 			u.wantRefusal(i, old)
+			return nil
 		})
 		u.work()
 	}
-
-	for i := range u.running {
-		u.kill(i)
-	}
-	u.startAll()
-	u.work()
 	u.check()
 }
 
 func (u *update) wantRefusal(i int, old string) {
-	options := u.options[i]
+	options := u.Options[i]
 	options.Binary = old
 	exit, err := process.Run(limited(u.t), options)
 	if err != nil || exit.Code != 1 || !strings.Contains(exit.Stderr, "written by a newer version of the program") {
@@ -180,9 +196,11 @@ func (u *update) wantRefusal(i int, old string) {
 	}
 }
 
-// check ends the clients, and compares the data of the cluster with their histories.
+// check kills all nodes and starts them again. Then it ends the clients, and compares the data of the cluster with their histories.
 func (u *update) check() {
 	t := u.t
+	u.crash()
+	u.work()
 	u.writers.check()
 	anomalies := must(u.groups.Finish())(t).Anomalies
 	for _, a := range anomalies[:min(len(anomalies), 20)] {

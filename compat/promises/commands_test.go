@@ -1,0 +1,226 @@
+//go:build history
+
+package promises
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"blumfeld/integration/process"
+	"blumfeld/integration/wait"
+)
+
+// commands has the arguments and the aliases of each command at any depth, and the letter, the type and the default of each flag.
+func commands(t *testing.T, v version) facts {
+	f := facts{}
+	var visit func(command string)
+	visit = func(command string) {
+		help := output(t, ".", v.binary, append(strings.Fields(command)[1:], "--help")...)
+		f[command] = strings.TrimSuffix(matches(`(?m)^(Usage):\n  (.*)`, help)["Usage"], " [flags]")
+		for _, alias := range strings.Fields(matches(`(?m)^(Aliases):\n(.*)`, help)["Aliases"]) {
+			f[command+" as "+strings.TrimSuffix(alias, ",")] = ""
+		}
+		for letter, name := range matches(`(?m)^  (-\w), (--[\w-]+)`, help) {
+			f[command+" "+letter] = name
+		}
+		for _, entry := range regexp.MustCompile(`(?m)^ {2,6}(-\w, )?--`).Split(help, -1)[1:] {
+			head, _, _ := strings.Cut(entry, "  ")
+			name, kind, _ := strings.Cut(head, " ")
+			f[command+" --"+name] = kind + " " + regexp.MustCompile(`\(default .*\)`).FindString(strings.Join(strings.Fields(entry), " "))
+		}
+		below := matches(`(?m)^  ([\w-]+)( )`, matches(`(Commands):\n((?:.+\n)+)`, help)["Commands"])
+		if command == "blumfeld" {
+			below = matches(`(?m)^  blumfeld ([\w-]+)( )`, help)
+		}
+		for name := range below {
+			visit(command + " " + name)
+		}
+	}
+	visit("blumfeld")
+	for command := range listedCommands(readFile(t, v.source, "docs/commands.md")) {
+		if f["blumfeld "+command] == "" {
+			t.Errorf("the test does not find the command %q in the help of %s", command, v.binary)
+		}
+	}
+	return f
+}
+
+// listedCommands has the commands in a part of the generated page docs/commands.md.
+func listedCommands(page string) facts {
+	return matches("(?m)^\\| `blumfeld ([a-z][a-z -]*[a-z])([ `])", page)
+}
+
+// sourceIn returns the Go code in and below some folders, without tests.
+func sourceIn(t *testing.T, v version, folders ...string) string {
+	var all strings.Builder
+	for _, folder := range folders {
+		check(t, filepath.WalkDir(filepath.Join(v.source, folder), func(path string, _ fs.DirEntry, err error) error {
+			if strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
+				all.WriteString(readFile(t, path))
+			}
+			return err
+		}))
+	}
+	return all.String()
+}
+
+// namesInSource also has the variables that need a real container, and the JSON fields that appear only in rare states. It notices that a name
+// is gone, but not that its meaning has changed.
+func namesInSource(t *testing.T, v version) facts {
+	return matches(`(json:"\w+|"(?:(?:KAFKA|BLUMFELD|CONSOLE|CLUSTER)_[A-Z_]+|[A-Z_]+_COMMAND)")()`, sourceIn(t, v, "cli", "admin", "internal"))
+}
+
+// addJSON adds the path and the type of each part of some JSON values.
+func (f facts) addJSON(t *testing.T, name, text string) {
+	var add func(path string, value any)
+	add = func(path string, value any) {
+		f[path] = ""
+		switch value := value.(type) {
+		case nil: // says nothing about the type
+			return
+		case map[string]any:
+			for key, field := range value {
+				add(path+"."+key, field)
+			}
+		case []any:
+			for _, element := range value {
+				add(path+"[]", element)
+			}
+		}
+		f[fmt.Sprintf("%s as %T", path, value)] = ""
+	}
+	for values := json.NewDecoder(strings.NewReader(text)); values.More(); {
+		var value any
+		if err := values.Decode(&value); err != nil {
+			t.Fatalf("%s: %v in %s", name, err, text)
+		}
+		add(name+": $", value)
+	}
+}
+
+// Each line of a script has an exit code, a command, and perhaps its input.
+const (
+	nodeScript = `0 topic create brief:2,retention.ms=86400000
+		0 topic add-partitions brief 1
+		0 topic alter brief retention.ms=96400000 --yes
+		0 produce brief < {"key":"k","value":"apples"}
+		0 consume orders --partition 1 --exit
+		0 search orders apples
+		1 search orders nothing-has-this
+		0 topic list
+		0 topic describe orders
+		4 topic describe unknown
+		0 group list
+		0 group describe classic
+		0 group describe consumer
+		0 group describe share
+		0 group describe streams
+		0 group reset brief --create --topic brief --to earliest --yes
+		0 group delete brief --yes
+		0 topic trim brief --all --yes
+		2 topic delete brief
+		0 topic delete brief --yes
+		0 user create brief < apples and pears
+		0 user set brief < plums and cherries
+		0 user list
+		0 acl add brief read topic:orders
+		0 acl list
+		0 acl check brief read topic:orders
+		6 acl check shop write topic:shop-secret
+		0 acl delete brief --yes
+		0 quota set user=brief producer_byte_rate=1MiB
+		0 quota list
+		0 quota delete user=brief --yes
+		0 user delete brief --yes
+		0 schema register brief - --format avro < "int"
+		0 schema check brief - --format avro < "long"
+		1 schema check brief - --format avro < "string"
+		0 schema get shop-basket-value
+		0 schema get --id 1
+		0 schema list
+		0 schema list shop-hidden-value --deleted
+		0 schema delete brief --yes
+		0 schema adopt --yes
+		0 cluster config --broker 1
+		0 cluster config set log.cleaner.threads=2 --yes
+		0 cluster config unset log.cleaner.threads --yes
+		0 cluster controllers
+		0 cluster dirs
+		0 cluster dirs orders
+		0 cluster transactions --all
+		0 cluster transactions abort open --yes
+		0 cluster features
+		0 cluster features downgrade streams.version=0 --yes
+		0 cluster features upgrade --yes`
+	clusterScript = `0 topic create orders:6:1
+		0 cluster move orders --to 1 --yes
+		0 cluster balance --dry-run
+		0 cluster drain 1 --dry-run
+		0 cluster move orders -p 0 --to 2,1 --replicas 2 --yes
+		0 cluster elect orders --yes`
+	// withoutNode4 runs after node 4 has stopped. Node 5 does not run, so it is refused.
+	withoutNode4 = `5 cluster status
+		0 cluster controllers remove 4 --yes
+		0 cluster unregister 4 --yes
+		1 cluster controllers add 5 FREE`
+)
+
+// play runs a script with the program of the nodes, and adds the form of each output.
+func (n *nodes) play(f facts, script string) {
+	free := process.Options{Port: must(process.FreePort())(n.t)}.Addr()
+	for line := range strings.Lines(script) {
+		want, line, _ := strings.Cut(strings.TrimSpace(line), " ")
+		command, input, _ := strings.Cut(line, " < ")
+		out, err := n.command(limited(n.t), n.Options[0].Binary, 0, input, strings.Replace(command, "FREE", free, 1))
+		code := 0
+		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+			code = exit.ExitCode()
+		} else {
+			check(n.t, err)
+		}
+		if strconv.Itoa(code) != want {
+			n.t.Errorf("%s %s: exit code %d, want %s: %v\n%s", n.Options[0].Binary, line, code, want, err, out)
+		}
+		f.addJSON(n.t, line, out)
+	}
+}
+
+// commandJSON has the form of the output of the commands that need only one node.
+func commandJSON(t *testing.T, d *data) facts {
+	withJSON, _, _ := strings.Cut(readFile(t, commits["released"].source, "docs/commands.md"), "## Commands for one node")
+	for command := range listedCommands(withJSON) {
+		if !strings.Contains(nodeScript+clusterScript+withoutNode4, " "+command) {
+			t.Errorf("no script has the command %q", command)
+		}
+	}
+	f := facts{}
+	status, err := d.command(limited(t), d.Options[0].Binary, 0, "", "cluster status")
+	if status == "" { // the exit code depends on how full the disk is
+		t.Errorf("cluster status prints nothing: %v", err)
+	}
+	f.addJSON(t, "cluster status", status)
+	d.play(f, nodeScript)
+	return f
+}
+
+// clusterJSON has the form of the output of the other commands.
+func clusterJSON(t *testing.T, v version) facts {
+	n := startNodes(t, must(process.Cluster(v.binary, t.TempDir(), 4))(t))
+	f := facts{}
+	n.play(f, clusterScript)
+	check(t, n.Stop(3))
+	wait.Until(t, "node 4 is missing", func() bool {
+		out, _ := n.command(limited(t), v.binary, 0, "", "cluster controllers")
+		return strings.Contains(out, `"id":4,"state":"missing"`)
+	})
+	n.play(f, withoutNode4)
+	return f
+}
