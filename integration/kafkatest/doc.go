@@ -7,7 +7,7 @@
 //		…
 //	}
 //
-// Start takes a few milliseconds. The broker has a port and a directory of its own, so parallel tests do not disturb each
+// The broker has a port and a directory of its own, so parallel tests do not disturb each
 // other. The broker ends with the test. If the test fails, its output contains the log of the broker.
 //
 // [Broker.Inject] adds faults: error codes, late responses and closed connections. [Secure], [User] and [Allow] add TLS, logins and ACLs.
