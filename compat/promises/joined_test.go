@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -42,15 +43,13 @@ func updateJoined(t *testing.T, args ...string) {
 		check(t, step.end(step.node))
 		j.progress(slices.Delete(j.All(), step.node, step.node+1))
 		j.Options[step.node].Binary = step.program
-		check(t, j.Start(t.Context(), step.node))
-		j.awaitInSync(j.cl)
+		j.comeBack(func() { check(t, j.Start(t.Context(), step.node)) }, step.node)
 		// Each node leads once. So old nodes ask a new leader, and new nodes an old one.
 		for _, leader := range j.All() {
 			j.workUnder(leader)
 		}
 	}
-	j.crash()
-	j.awaitInSync(j.cl)
+	j.comeBack(j.crash, j.All()...)
 	j.workUnder(0)
 	j.check()
 }
@@ -61,6 +60,8 @@ type joined struct {
 	cl      *kgo.Client
 	writers *writers
 	end     func()
+
+	returning [3]atomic.Bool // from the restart of a node until it has served each client
 
 	mu       sync.Mutex
 	schemas  [3][]registered // that each node has acknowledged
@@ -114,6 +115,17 @@ func startJoined(t *testing.T, options []process.Options) *joined {
 	return j
 }
 
+// comeBack starts some nodes, and waits until they have caught up.
+func (j *joined) comeBack(start func(), nodes ...int) {
+	for _, i := range nodes {
+		j.returning[i].Store(true)
+		defer j.returning[i].Store(false)
+	}
+	start()
+	j.awaitInSync(j.cl)
+	j.progress(nodes)
+}
+
 // registerNext never repeats a schema, because that would hide the loss of its first copy.
 func (j *joined) registerNext(ctx context.Context, node, round int) error {
 	name := fmt.Sprintf("shop_%d_%d", node+1, round)
@@ -136,13 +148,20 @@ func (j *joined) registerNext(ctx context.Context, node, round int) error {
 	return nil
 }
 
-// search uses the old and the new command in turn. It may fail, but it must not succeed with a wrong result.
+// search uses the old and the new command in turn. It may fail, but it must not succeed with a wrong result. Only a node that has just
+// returned may miss records: as in the released version, it searches its own replicas up to a high watermark that can still be old.
 func (j *joined) search(ctx context.Context, node, round int) error {
 	out, err := j.command(ctx, []string{commits["released"].binary, today.binary}[round%2], node, "", "search haystack needle")
 	if err != nil {
 		return err
 	}
-	if strings.Count(out, "\n") != searched || len(matches(`"(needle-\d)(")`, out)) != searched {
+	lines, needles := strings.Count(out, "\n"), len(matches(`"(needle-\d)(")`, out))
+	if lines == needles && needles < searched && j.returning[node].Load() {
+		err := fmt.Errorf("node %d has just returned, and finds only %d of %d needles", node+1, needles, searched)
+		j.t.Log(err)
+		return err
+	}
+	if lines != searched || needles != searched {
 		j.t.Errorf("a search through node %d does not find each of the %d needles once:\n%s", node+1, searched, out)
 	}
 	j.mu.Lock()
