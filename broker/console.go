@@ -56,6 +56,12 @@ func (n *node) pages(s *server.Server, site site, set *replica.Set, measured *me
 				}
 				return searcher.Run(ctx, partitions, q, report)
 			},
+			OwnEnd: func(topic string, id int32) int64 {
+				if p, err := set.Get(topic, id); err == nil {
+					return p.Log().Offsets().HighWatermark
+				}
+				return -1
+			},
 			SearchOthers: searcher.RunRemote,
 			Trace:        n.tap.View,
 		}),

@@ -41,6 +41,8 @@ type Options struct {
 	Others peer.Dialer
 	// SearchOwn searches the replicas of this broker, like search.Searcher.Run.
 	SearchOwn func(ctx context.Context, topic string, partitions []int32, q search.Query, report func(search.Update)) error
+	// OwnEnd returns the high watermark of this broker's replica, or -1. If it is nil, each replica in the ISR counts as current.
+	OwnEnd func(topic string, partition int32) int64
 	// SearchOthers searches partitions of other brokers, like search.Searcher.RunRemote.
 	SearchOthers func(ctx context.Context, partitions []search.Source, q search.Query, report func(search.Update)) error
 	// Schemas returns the state of the schema registry. With `current`, it has all that was registered before the call. If it is nil, there are

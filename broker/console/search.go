@@ -127,12 +127,13 @@ func (v *visit) newSearch(ctx context.Context) (*searchRun, error) {
 }
 
 // divide decides for each partition whether the search reads the replica of this broker or the leader. It reads the replica only if this is in
-// sync, because otherwise the newest records can be missing.
+// sync and shows all that the leader does. After a restart, even a replica in the ISR has an old high watermark at first.
 func (s *searchRun) divide(ctx context.Context) {
 	others := s.selection
 	others.partitions = nil
 	for _, p := range s.partitions {
-		if slices.Contains(p.ISR, s.nodeID) {
+		current := p.End >= 0 && (s.console.OwnEnd == nil || s.console.OwnEnd(p.Topic, p.ID) >= p.End)
+		if slices.Contains(p.ISR, s.nodeID) && current {
 			s.own = append(s.own, p.ID)
 		} else {
 			others.partitions = append(others.partitions, p)

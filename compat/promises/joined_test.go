@@ -61,7 +61,7 @@ type joined struct {
 	writers *writers
 	end     func()
 
-	returning [3]atomic.Bool // from the restart of a node until it has served each client
+	returning [3]atomic.Bool // from the restart of a released node until it has served each client
 
 	mu       sync.Mutex
 	schemas  [3][]registered // that each node has acknowledged
@@ -118,7 +118,7 @@ func startJoined(t *testing.T, options []process.Options) *joined {
 // comeBack starts some nodes, and waits until they have caught up.
 func (j *joined) comeBack(start func(), nodes ...int) {
 	for _, i := range nodes {
-		j.returning[i].Store(true)
+		j.returning[i].Store(j.Options[i].Binary != today.binary)
 		defer j.returning[i].Store(false)
 	}
 	start()
@@ -148,8 +148,8 @@ func (j *joined) registerNext(ctx context.Context, node, round int) error {
 	return nil
 }
 
-// search uses the old and the new command in turn. It may fail, but it must not succeed with a wrong result. Only a node that has just
-// returned may miss records: as in the released version, it searches its own replicas up to a high watermark that can still be old.
+// search uses the old and the new command in turn. It may fail, but it must not succeed with a wrong result. Only a released node that has
+// just returned may miss records: it searches its own replicas up to a high watermark that can still be old.
 func (j *joined) search(ctx context.Context, node, round int) error {
 	out, err := j.command(ctx, []string{commits["released"].binary, today.binary}[round%2], node, "", "search haystack needle")
 	if err != nil {
