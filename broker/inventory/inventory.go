@@ -142,7 +142,8 @@ func (v *Inventory) stamp(image *metadata.Image, all bool) (dirs []metadata.Dire
 		// A directory that is stamped and not registered would look like an old copy. With two more stamps than the registered one, the
 		// metadata would.
 		registered := slices.ContainsFunc(node.Directories, func(known metadata.Directory) bool { return known.ID == d.id && known.Stamp == d.stamp })
-		proves := len(v.dirs) > 1 || d.Dir != v.o.Metadata // otherwise a copy of the directory has the matching metadata
+		// A copy of a single node's only directory has the matching metadata. But the node can have begun a cluster since its start.
+		proves := len(v.dirs) > 1 || d.Dir != v.o.Metadata || image.Joined()
 		if v.settled && proves && registered && (all || d.stamp == 0 || d.Checkpoints() != d.stampedAt) {
 			err = errors.Join(err, d.setStamp(d.id, d.stamp+1))
 		}
