@@ -207,6 +207,11 @@ func (c Config) withNewMetadata(ctx context.Context, out io.Writer, fill func(re
 	if err := k.CheckAlone(ctx, c.Network); err != nil {
 		return fmt.Errorf("%w: start this node, and it gets the metadata from the voters; if they are lost, stop all nodes first", err)
 	}
+	if k.Joined() {
+		for _, m := range k.Roster().Members {
+			o.Members = append(o.Members, m.NodeID)
+		}
+	}
 	if err := fill(o); err != nil || !k.Joined() {
 		return err
 	}

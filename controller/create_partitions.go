@@ -71,6 +71,9 @@ func (c *Controller) planPartitions(img *metadata.Image, n NewPartitions) (*meta
 	if err := checkFolderName(img, n.Topic, int(n.Count)); err != nil {
 		return nil, nil, err
 	}
+	if err := checkNoneAwaited(img, kerr.InvalidReplicationFactor); err != nil {
+		return nil, nil, err
+	}
 	factor := old.Partitions[0].Expected()
 	assignments := n.Assignments
 	if assignments != nil {

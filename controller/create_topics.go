@@ -108,6 +108,9 @@ func (c *Controller) planTopic(img *metadata.Image, t NewTopic) (*metadata.Topic
 	if err := c.checkNewTopic(img, t); err != nil {
 		return nil, nil, err
 	}
+	if err := checkNoneAwaited(img, kerr.InvalidReplicationFactor); err != nil {
+		return nil, nil, err
+	}
 	assignments, err := c.assignNewTopic(img, t)
 	if err != nil {
 		return nil, nil, err

@@ -42,6 +42,9 @@ func planElection(img *metadata.Image, tp TopicPartition, election Election) (*c
 	if election == ElectPreferred && len(p.Replicas) > 0 && p.Leader == p.Replicas[0] || election == ElectUnclean && p.Leader != metadata.NoLeader {
 		return nil, refuse(kerr.ElectionNotNeeded, "Leader election not needed for topic partition.")
 	}
+	if err := checkNoneAwaited(img, kerr.EligibleLeadersNotAvailable); err != nil {
+		return nil, err
+	}
 	next, changed := changePartition(p, partitionChange{election: election, eligible: img.Active, gone: gone(img), minInsync: minInsync(img, t)})
 	switch {
 	case changed:

@@ -117,6 +117,9 @@ func changePartition(p metadata.PartitionState, c partitionChange) (metadata.Par
 	replicaLeft := slices.ContainsFunc(p.Replicas, func(id int32) bool { return !slices.Contains(next.Replicas, id) })
 	if leader != p.Leader || replicaLeft || c.reelect && leader != metadata.NoLeader {
 		next.Leader = leader
+		for _, o := range p.Offers { // a log can be ahead of rebuilt metadata
+			next.LeaderEpoch = max(next.LeaderEpoch, o.LeaderEpoch)
+		}
 		next.LeaderEpoch++
 	}
 	if next.Equal(p) {
@@ -156,6 +159,9 @@ func eligibleReplicas(p, next metadata.PartitionState, minInsync int32, lost fun
 
 // crashedReplicas returns the list Crashed that belongs to the ISR of the state `next`. p is the old state.
 func crashedReplicas(p, next metadata.PartitionState, c partitionChange) (crashed []int32) {
+	if p.Undecided() && len(next.ISR) == 0 { // any log can be the complete one
+		return without(next.Replicas, func(id int32) bool { return slices.Contains(next.BeganEmpty, id) })
+	}
 	if len(next.Replicas) == 1 || len(next.ISR) >= min(int(max(c.minInsync, 1)), next.Expected()) {
 		return nil
 	}

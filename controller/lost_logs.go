@@ -44,7 +44,8 @@ func (c *Controller) ReportLogs(ctx context.Context, found func(t *metadata.Topi
 		p := t.Partitions[partition]
 		change := partitionChange{eligible: img.Active, minInsync: minInsync(img, t), compares: compares(img, p)}
 		switch state, remains := found(t, partition); {
-		case state == LogWhole && slices.Contains(p.Awaited, me):
+		case state == LogWhole && slices.Contains(p.Awaited, me),
+			state == LogGone && p.Undecided() && len(p.Replicas) == 1: // there is no last leader to fall back on
 			change.returned = []int32{me}
 		case state == LogWhole || state == LogUnknown:
 			return p, false
@@ -88,9 +89,9 @@ func collectsOffers(p metadata.PartitionState) bool {
 // The function `end` returns the newest leader epoch and the end offset of a log, or -1 for what it does not have. It returns false if the
 // replica does not know yet that the partition has no leader, because the log can still change.
 func (c *Controller) OfferLogs(ctx context.Context, end func(t *metadata.Topic, partition int32) (epoch int32, offset int64, ok bool)) error {
-	me := c.opts.NodeID
+	me, complete := c.opts.NodeID, len(c.Image().AwaitedBrokers()) == 0
 	asked := func(p metadata.PartitionState) bool {
-		return collectsOffers(p) && slices.Contains(p.Replicas, me) && !slices.Contains(p.BeganEmpty, me)
+		return collectsOffers(p) && slices.Contains(p.Replicas, me) && !slices.Contains(p.BeganEmpty, me) && (complete || !p.Undecided())
 	}
 	_, _, err := c.updatePartitions(ctx, asked, func(img *metadata.Image, t *metadata.Topic, partition int32) (metadata.PartitionState, bool) {
 		p := t.Partitions[partition]

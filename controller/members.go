@@ -69,6 +69,7 @@ func planAdmission(img *metadata.Image, a Admission) (id int32, conds []store.Co
 	for _, m := range members {
 		last = max(last, m.NodeID)
 	}
+	last = slices.Max(append(img.AwaitedBrokers(), last))
 	old, replaces, err := placeOf(img, members, a)
 	switch {
 	case err != nil:

@@ -129,7 +129,7 @@ func (c *Controller) RemoveDrained(ctx context.Context, id int32) error {
 
 func (c *Controller) drained(img *metadata.Image, id int32) bool {
 	others := slices.ContainsFunc(img.Brokers(), func(b metadata.Broker) bool { return b.ID != id && img.Active(b.ID) })
-	if !others || !slices.Contains(img.Draining(), id) || c.votesInJoined(img, id) {
+	if !others || !slices.Contains(img.Draining(), id) || c.votesInJoined(img, id) || slices.Contains(img.AwaitedBrokers(), id) {
 		return false
 	}
 	for t := range img.Topics() {

@@ -42,6 +42,9 @@ func (c *Controller) planReassignment(img *metadata.Image, r Reassignment, facto
 		return nil, refuse(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", r.Topic, r.Partition)
 	}
 	p := t.Partitions[r.Partition]
+	if err := checkNoneAwaited(img, kerr.InvalidReplicaAssignment); err != nil {
+		return nil, err
+	}
 	var next *reassignment
 	if r.Replicas == nil {
 		if !p.Reassigning() {

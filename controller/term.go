@@ -249,7 +249,7 @@ func (t *Term) settlePartition(img *metadata.Image, topic *metadata.Topic, parti
 		return p, false
 	}
 	election := ElectOnline
-	if uncleanElection(img, topic, t.c.cluster.Load().UncleanElection) {
+	if uncleanElection(img, topic, t.c.cluster.Load().UncleanElection) && !p.Undecided() { // otherwise the first broker to start would win
 		election = ElectUnclean
 	}
 	return changePartition(p, partitionChange{

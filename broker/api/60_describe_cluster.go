@@ -96,7 +96,9 @@ func clusterBrokers(d *Deps, r *Request, image *metadata.Image, fenced bool) (ou
 			continue
 		}
 		e, ok := endpoint(d, r, b)
-		if !ok {
+		if b.Awaited() { // it has no address, but the status must show it
+			e.Port = -1
+		} else if !ok {
 			continue
 		}
 		o := kmsg.NewDescribeClusterResponseBroker()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -199,6 +200,10 @@ const switchTime = 5 * time.Second
 // grow waits for the first newcomer, and makes the single node a member. Clients notice only that changes of the metadata wait a moment.
 // After a crash, the next start continues: either the keyring has joined, or the metadata still has the newcomer.
 func (j *Joinable) grow(ctx context.Context) error {
+	offer := sync.OnceFunc(func() { j.working.Go(j.offerLogs) })
+	if j.controller.Image().Undecided() { // a user can give up all other brokers
+		offer()
+	}
 	for changed := j.controller.Changed(); !j.controller.Image().Joined(); changed = j.controller.Changed() {
 		select {
 		case <-changed:
@@ -222,7 +227,7 @@ func (j *Joinable) grow(ctx context.Context) error {
 	}
 	j.confirmed.Store(new(time.Now())) // there has been no controller that could fence this broker
 	j.startHeartbeats(j.broker.Dirs, true)
-	j.working.Go(j.offerLogs)
+	offer()
 	j.attend()
 	j.follow()
 	close(j.clustered)

@@ -155,6 +155,9 @@ func (m *Member) Join(ctx context.Context, b Broker) error {
 func (m *Member) register(ctx context.Context, b Broker) error {
 	limit, cancel := context.WithTimeout(ctx, settings.RegistrationTimeout(m.opts.Values))
 	defer cancel()
+	if err := b.Dirs.Claim(limit, m.controller); err != nil {
+		return err
+	}
 	joining := m.joining(b)
 	joining.Me.InterBroker = m.listeners.InterBroker
 	return joining.Join(ctx, member.Joining{Limit: limit, Sleep: backoff.Sleep, Registered: func(epoch int64) {

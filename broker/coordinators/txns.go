@@ -55,12 +55,16 @@ func (c *Coordinators) startTxns(ctx context.Context) error {
 		}
 	}
 	interval := config.Millis(config.TransactionAbortTimedOutTransactionCleanupIntervalMs.Of(c.opts.Values))
+	undecided := c.opts.Set.Image().Undecided() // EndAll has skipped such partitions
 	c.stopHanging = background.Go(func(ctx context.Context) {
-		select {
-		case <-c.opts.Cluster.Clustered():
-			hanging.Watch(ctx, interval, settings.RequestTimeout(c.opts.Values))
-		case <-ctx.Done():
+		if !undecided {
+			select {
+			case <-c.opts.Cluster.Clustered():
+			case <-ctx.Done():
+				return
+			}
 		}
+		hanging.Watch(ctx, interval, settings.RequestTimeout(c.opts.Values))
 	})
 	c.Txns.Start()
 	c.Txns.Lead(c.ledIn(metadata.TransactionStateTopic))

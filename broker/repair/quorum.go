@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strconv"
+	"time"
 
 	"blumfeld/broker/config"
 	"blumfeld/broker/logdirs"
@@ -44,7 +45,9 @@ func RecoverQuorum(ctx context.Context, o Options, force func(context.Context, F
 			fmt.Fprintf(out, "The metadata of controller %d ends at term %d, entry %d.\n%s", me.NodeID, term, index, quorumLoss)
 			return nodeID != "", nil
 		},
-		Rewrite: func(ctx context.Context, s store.Store) (int64, error) { return skipLostChanges(ctx, s, survivor) },
+		Rewrite: func(ctx context.Context, s store.Store) (int64, error) {
+			return skipLostChanges(ctx, s, survivor, o.Now())
+		},
 	})
 	if err != nil {
 		return err
@@ -69,8 +72,22 @@ const (
 	txnEpochGap    = 10_000
 )
 
+// skipProducers moves producer ids and the epochs of transactions beyond those in any log.
+func skipProducers(ctx context.Context, s store.Store, image *metadata.Image, now time.Time) error {
+	ids := image.ProducerIDs()
+	if err := txn.SkipEpochs(ctx, s, txnEpochGap); err != nil || ids.Damaged {
+		return err
+	}
+	// Without the clock, the same backup would give the same ids a second time, and leaders would drop new batches as duplicates.
+	ids.Next = max(ids.Next, now.UnixMicro()) + producerIDGap
+	if _, _, err := s.Txn(ctx, nil, []store.Op{store.Put(metadata.ProducerIDsKey, ids.Encode())}); err != nil {
+		return err
+	}
+	return txn.SkipCommitting(ctx, s, ids.Next-1)
+}
+
 // skipLostChanges makes the metadata safe for brokers that have seen later changes, and writes the list with the only voter.
-func skipLostChanges(ctx context.Context, s store.Store, me config.Voter) (revision int64, err error) {
+func skipLostChanges(ctx context.Context, s store.Store, me config.Voter, now time.Time) (revision int64, err error) {
 	kvs, revision, err := s.Range(ctx, metadata.Prefix)
 	if err != nil {
 		return 0, err
@@ -94,16 +111,12 @@ func skipLostChanges(ctx context.Context, s store.Store, me config.Voter) (revis
 			}
 		}
 	}
-	if ids := image.ProducerIDs(); !ids.Damaged {
-		ids.Next += producerIDGap
-		ops = append(ops, store.Put(metadata.ProducerIDsKey, ids.Encode()))
-	}
 	for chunk := range store.ChunkOps(ops) {
 		if _, _, err := s.Txn(ctx, nil, chunk); err != nil {
 			return 0, err
 		}
 	}
-	if err := txn.SkipEpochs(ctx, s, txnEpochGap); err != nil {
+	if err := skipProducers(ctx, s, image, now); err != nil {
 		return 0, err
 	}
 	only := metadata.Voter{NodeID: me.NodeID, Host: me.Host, Port: me.Port}

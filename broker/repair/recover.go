@@ -64,7 +64,8 @@ func (o Options) rebuild(ctx context.Context, out io.Writer, fill func(context.C
 	if err := f.readFutures(ctx, n, out); err != nil {
 		return err
 	}
-	adopted, err := f.reconcile(ctx, n.Values, n.controller)
+	others := n.otherBrokers()
+	adopted, err := f.reconcile(ctx, n.Values, n.controller, len(others) > 0)
 	if err != nil {
 		return err
 	}
@@ -79,13 +80,20 @@ func (o Options) rebuild(ctx context.Context, out io.Writer, fill func(context.C
 	if err := txn.RaiseEpochs(ctx, n.store, f.producerEpoch); err != nil {
 		return err
 	}
+	configuration := "the default configuration"
+	if len(others) > 0 {
+		configuration = "no limit on retention until you configure them"
+		if err := n.await(ctx, others, out); err != nil {
+			return err
+		}
+	}
 	if err := metadata.EndRebuild(ctx, n.store); err != nil {
 		return err
 	}
 	adopted = slices.DeleteFunc(adopted, metadata.IsInternalTopic) // users do not configure internal topics
 	fmt.Fprintf(out, "%d topics in the metadata, %d of them rebuilt from the logs\n", topicsIn(n.controller), len(adopted))
 	if len(adopted) > 0 {
-		fmt.Fprintf(out, "rebuilt, with the default configuration: %s\n", strings.Join(adopted, ", "))
+		fmt.Fprintf(out, "rebuilt, with %s: %s\n", configuration, strings.Join(adopted, ", "))
 	}
 	if unknown := n.dirs.Inventory.Unknown(n.controller.Image()); len(unknown) > 0 {
 		fmt.Fprintf(out, "not rebuilt, because their folders are missing, or their topics were deleted: %s\n", strings.Join(unknown, ", "))
@@ -209,7 +217,7 @@ func (f *findings) producerEpoch(id int64) int16 {
 }
 
 // reconcile adjusts the metadata to the logs. It returns the names of the topics that it created.
-func (f *findings) reconcile(ctx context.Context, values config.Values, c *controller.Controller) (adopted []string, err error) {
+func (f *findings) reconcile(ctx context.Context, values config.Values, c *controller.Controller, inCluster bool) (adopted []string, err error) {
 	var topics []controller.AdoptedTopic
 	for ref, epochs := range f.epochs {
 		f.shares.raise(ref.ID, epochs)
@@ -218,6 +226,9 @@ func (f *findings) reconcile(ctx context.Context, values config.Values, c *contr
 			spec, _ := api.InternalTopic(values, ref.Name)
 			if ref.Name == metadata.SchemasTopic { // it is unknown who writes to it, so it gets no owner
 				spec.Configs = map[string]string{config.TopicCleanupPolicy.Name(): "compact"}
+			}
+			if inCluster { // the other brokers bring the further partitions
+				spec = controller.NewTopic{Configs: settings.ClaimedTopic(values, ref.Name)}
 			}
 			if missing := int(spec.Partitions) - len(epochs); missing > 0 && slices.Contains(epochs, 0) {
 				// Some logs are lost, perhaps also the logs of the last partitions. So the topic gets the configured number of

@@ -49,9 +49,16 @@ func judge(h *admin.Health, now time.Time) (problems, notes findings) {
 
 func judgeNodes(h *admin.Health, problems *findings) {
 	brokers := make(map[admin.BrokerState][]string)
+	var awaited []string
 	for _, n := range h.Nodes {
+		if n.Port < 0 { // it has not registered since restore or recover
+			awaited = append(awaited, fmt.Sprint("broker ", n.ID))
+			continue
+		}
 		brokers[n.State] = append(brokers[n.State], fmt.Sprint("broker ", n.ID))
 	}
+	problems.add("broker_awaited", "the rebuilt metadata waits for the logs of", awaited,
+		"Start it, or let it join again. To give up its records: blumfeld cluster unregister ID.")
 	problems.add("broker_down", "down", brokers[admin.Down],
 		"Start it. If it is gone for good: blumfeld cluster drain ID.")
 	problems.add("broker_silent", "registered, but no answer", brokers[admin.Silent],

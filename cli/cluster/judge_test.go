@@ -40,6 +40,7 @@ func TestJudge(t *testing.T) {
 		problems, notes string
 	}{
 		{func(h h, p p) {}, "", ""},
+		{func(h h, p p) { h.Nodes[2].State, h.Nodes[2].Port = admin.Down, -1 }, "broker_awaited[broker 3]", ""},
 		{func(h h, p p) { h.Nodes[0].State, h.Nodes[2].State = admin.Silent, admin.Down }, "broker_down[broker 3]broker_silent[broker 1]", ""},
 		{func(h h, p p) { h.Quorum.Voters[1].Missing = true }, "controller_missing[controller 2]", ""},
 		{func(h h, p p) { h.Quorum.Leader = -1 }, "no_quorum[controller 1 controller 2 controller 3]", ""},

@@ -38,3 +38,22 @@ func SkipEpochs(ctx context.Context, s store.Store, gap int16) error {
 	}
 	return w.flush(ctx)
 }
+
+// SkipCommitting covers the transactions that SkipEpochs leaves alone. The logs can have later epochs of their producers too, so each
+// continues under a new producer id after its commit. The ids count down from `unused`.
+func SkipCommitting(ctx context.Context, s store.Store, unused int64) error {
+	kvs, err := readAll(ctx, s)
+	if err != nil {
+		return err
+	}
+	w := recordWriter{store: s}
+	for i, kv := range kvs {
+		if d, err := decodeMetadata(kv.Value); err == nil && d.state == PrepareCommit {
+			d.nextProducerID = unused - int64(i)
+			if err := w.put(ctx, kv.Key, d.encode()); err != nil {
+				return err
+			}
+		}
+	}
+	return w.flush(ctx)
+}

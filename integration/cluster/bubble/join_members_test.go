@@ -298,6 +298,7 @@ func TestCommandsOnJoinedNode(t *testing.T) {
 		n.join = broker.JoinOptions{}
 		n.chooseID(2)
 		c.run(1)
+		c.giveUp(1)
 		c.AwaitFirstValue(topic, "value")
 	})
 }

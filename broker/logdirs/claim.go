@@ -1,0 +1,47 @@
+package logdirs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"blumfeld/broker/settings"
+	"blumfeld/controller"
+	"blumfeld/controller/metadata"
+)
+
+// Claim names the logs in the directories to a cluster whose rebuilt metadata waits for them. Call it before the broker registers.
+func (d *Dirs) Claim(ctx context.Context, c *controller.Controller) error {
+	image := c.Image()
+	if me, registered := image.Broker(settings.NodeID(d.opts.Values)); registered && !me.Awaited() || len(image.AwaitedBrokers()) == 0 {
+		return nil
+	}
+	if err := d.Inventory.CheckRebuild(d.ClusterID()); err != nil {
+		return err
+	}
+	logs := make(map[controller.TopicRef][]int32)
+	for _, dir := range d.All {
+		for _, l := range dir.Logs() {
+			if ref := (controller.TopicRef{Name: l.Topic, ID: l.TopicID}); l.TopicID != [16]byte{} && l.Partition < metadata.MaxPartitionsPerTopic {
+				logs[ref] = append(logs[ref], l.Partition)
+			}
+		}
+		if err := dir.Offline(); err != nil {
+			return fmt.Errorf("the rebuilt metadata waits for all logs of this broker, but log directory %s is offline: %w", dir.Path(), err)
+		}
+	}
+	var claims []controller.Claim
+	for ref, partitions := range logs {
+		slices.Sort(partitions)
+		claim := controller.Claim{TopicRef: ref, Partitions: partitions}
+		if _, known := image.Topic(ref.Name); !known {
+			claim.Configs = settings.ClaimedTopic(d.opts.Values, ref.Name)
+			d.opts.Logger.Warn("a topic is rebuilt from the logs of this broker, and its configuration is lost", "topic", ref.Name, "now", claim.Configs)
+		}
+		claims = append(claims, claim)
+	}
+	if err := c.ClaimLogs(ctx, claims); err != nil {
+		return fmt.Errorf("adding the logs of this broker to the rebuilt metadata: %w", err)
+	}
+	return nil
+}

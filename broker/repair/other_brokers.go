@@ -1,0 +1,45 @@
+package repair
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"blumfeld/broker/settings"
+)
+
+// otherBrokers returns the other brokers of the cluster, as far as this node and its backup know them.
+func (n *stopped) otherBrokers() []int32 {
+	brokers := make(map[int32]bool)
+	for _, id := range n.Members {
+		brokers[id] = true
+	}
+	for t := range n.controller.Image().Topics() {
+		for _, p := range t.Partitions {
+			for _, id := range p.Replicas {
+				brokers[id] = true
+			}
+		}
+	}
+	delete(brokers, settings.NodeID(n.Values))
+	return slices.Sorted(maps.Keys(brokers))
+}
+
+// await makes rebuilt metadata wait for the logs of all brokers.
+func (n *stopped) await(ctx context.Context, others []int32, out io.Writer) error {
+	all := others
+	if n.Values.HasRole("broker") { // otherwise the others could elect before this one has registered
+		all = append([]int32{settings.NodeID(n.Values)}, others...)
+	}
+	if err := n.controller.AwaitBrokers(ctx, all); err != nil {
+		return err
+	}
+	if err := skipProducers(ctx, n.store, n.controller.Image(), n.Now()); err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "the brokers %v can have newer records, so no partition has a leader until they are back; "+
+		"if one is gone for good, give it up with `blumfeld cluster unregister ID`\n", others)
+	return n.dirs.Claim(ctx, n.controller)
+}

@@ -1,0 +1,141 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/controller/metadata"
+	"blumfeld/controller/store"
+)
+
+// Metadata from a backup, or from the logs of one broker, is only a hint. The logs of all brokers decide:
+//
+//  1. AwaitBrokers takes the leaders away, and registers a placeholder for each broker.
+//  2. Each broker calls ClaimLogs before its registration replaces the placeholder. Or a user unregisters it.
+//  3. When no placeholder is left, the replicas offer their logs as after a crash, and the longest one leads.
+
+// rebuiltEpochGap is added to leader epochs, because clients and share groups can know later ones than the metadata and the logs.
+const rebuiltEpochGap = 100_000
+
+// AwaitBrokers makes all partitions wait for the logs of these brokers. No broker may run.
+func (c *Controller) AwaitBrokers(ctx context.Context, ids []int32) error {
+	var ops []store.Op
+	for _, id := range ids {
+		ops = append(ops, store.Put(metadata.BrokerKey(id), metadata.AwaitedBroker(id).Encode()))
+	}
+	img, err := c.Sync(ctx)
+	if err != nil {
+		return err
+	}
+	for t := range img.Topics() {
+		for i, p := range t.Partitions {
+			if !p.Damaged {
+				ops = append(ops, store.Put(metadata.PartitionKey(t.ID, int32(i)), undecided(p.Replicas, p.LeaderEpoch+rebuiltEpochGap).Encode()))
+			}
+		}
+	}
+	for chunk := range store.ChunkOps(ops) {
+		if _, _, err := c.store.Txn(ctx, nil, chunk); err != nil {
+			return storeError(err)
+		}
+	}
+	_, err = c.Sync(ctx)
+	return err
+}
+
+func undecided(replicas []int32, leaderEpoch int32) metadata.PartitionState {
+	return metadata.PartitionState{Leader: metadata.NoLeader, LeaderEpoch: leaderEpoch, Replicas: replicas, Crashed: replicas}
+}
+
+// checkNoneAwaited refuses a user's decision about replicas or leaders, which could overrule logs that are not claimed yet.
+func checkNoneAwaited(img *metadata.Image, code *kerr.Error) error {
+	if ids := img.AwaitedBrokers(); len(ids) > 0 {
+		return refuse(code, "The metadata was rebuilt, and waits for the logs of the brokers %v: start or unregister them.", ids)
+	}
+	return nil
+}
+
+// Claim names the logs that a broker has of one topic.
+type Claim struct {
+	TopicRef
+	Partitions []int32           // ascending; at least one
+	Configs    map[string]string // in case that the metadata lacks the topic
+}
+
+// ClaimLogs makes this broker a replica of each undecided partition of which it has a log. It adds missing topics and partitions, and removes
+// no replica. It skips a topic that cannot exist beside the others, so these logs become strays. After an error the broker must not register.
+func (c *Controller) ClaimLogs(ctx context.Context, claims []Claim) error {
+	me, epoch := []int32{c.opts.NodeID}, int32(rebuiltEpochGap)
+	for t := range c.Image().Topics() {
+		for _, p := range t.Partitions {
+			epoch = max(epoch, p.LeaderEpoch)
+		}
+	}
+	// A new topic gets its other partitions in a second step. If two brokers created a large one at once, the loser would undo the winner's.
+	for _, plan := range []func(*metadata.Image, Claim, metadata.PartitionState) *change{c.planClaimedTopic, planClaimedPartitions} {
+		var failed error
+		c.updateEach(ctx, len(claims), func(img *metadata.Image, i int) *change { return plan(img, claims[i], undecided(me, epoch)) },
+			func(i int, err error) { failed = fmt.Errorf("topic %s: %w", claims[i].Name, err) })
+		if _, err := c.Sync(ctx); err != nil || failed != nil {
+			return errors.Join(failed, err)
+		}
+	}
+	own := make(map[TopicRef][]int32, len(claims))
+	for _, claim := range claims {
+		own[claim.TopicRef] = claim.Partitions
+	}
+	_, rev, err := c.updatePartitions(ctx, metadata.PartitionState.Undecided, func(_ *metadata.Image, t *metadata.Topic, n int32) (metadata.PartitionState, bool) {
+		_, has := slices.BinarySearch(own[TopicRef{Name: t.Name, ID: t.ID}], n)
+		return claimed(t.Partitions[n], c.opts.NodeID, has)
+	})
+	if err == nil {
+		_, err = c.WaitRevision(ctx, rev)
+	}
+	return err
+}
+
+// claimed returns the state of an undecided partition after a broker has said whether it has a log. A replica without one gets an empty log,
+// which must not pass for a complete one.
+func claimed(p metadata.PartitionState, broker int32, hasLog bool) (metadata.PartitionState, bool) {
+	next, listed := p, slices.Contains(p.Replicas, broker)
+	next.BeganEmpty = without(p.BeganEmpty, func(id int32) bool { return id == broker })
+	if listed && !hasLog {
+		next.BeganEmpty = append(slices.Clip(next.BeganEmpty), broker)
+	} else if !listed && hasLog {
+		next.Replicas, next.Awaited = append(slices.Clip(p.Replicas), broker), nil
+	}
+	if next.Crashed = crashedReplicas(p, next, partitionChange{}); next.Equal(p) {
+		return p, false
+	}
+	next.PartitionEpoch++
+	return next, true
+}
+
+func (c *Controller) planClaimedTopic(img *metadata.Image, claim Claim, first metadata.PartitionState) *change {
+	if _, known := img.TopicByID(claim.ID); known || c.checkNewTopic(img, NewTopic{Name: claim.Name, Configs: claim.Configs}) != nil {
+		return nil
+	}
+	ch, _ := planNewTopic(img, &metadata.Topic{
+		Name: claim.Name, ID: claim.ID, Configs: claim.Configs, Internal: metadata.IsInternalTopic(claim.Name), Partitions: []metadata.PartitionState{first},
+	})
+	return ch
+}
+
+func planClaimedPartitions(img *metadata.Image, claim Claim, state metadata.PartitionState) *change {
+	old, ok := img.Topic(claim.Name)
+	count := int(slices.Max(claim.Partitions)) + 1
+	if !ok || old.ID != claim.ID || len(old.Partitions) >= count {
+		return nil
+	}
+	t := *old
+	t.Partitions = slices.Clone(old.Partitions)
+	var ops []store.Op
+	for n := len(t.Partitions); n < count; n++ {
+		t.Partitions, ops = append(t.Partitions, state), append(ops, store.Put(metadata.PartitionKey(t.ID, int32(n)), state.Encode()))
+	}
+	return planMorePartitions(&t, ops, nil)
+}
