@@ -202,8 +202,11 @@ var allowed = map[string][]string{
 	"integration/cluster/bubble": {"broker", "broker/config", "controller/store", "integration/cluster", "integration/memnet", "logstore/vfs"},
 	"integration/commands":       {},
 
+	// verdict judges the facts that admin reads.
+	"internal/verdict": {"admin"},
+
 	// cli/cluster is `blumfeld cluster`. placement computes the plan of a move, without a connection.
-	"cli/cluster":     {"admin", "admin/placement", "cli/call", "cli/terminal"},
+	"cli/cluster":     {"admin", "admin/placement", "cli/call", "cli/terminal", "internal/verdict"},
 	"admin/placement": {},
 	"compat/commands": {"compat/broker"}, // it starts an Apache Kafka for the tests of the commands
 
@@ -308,6 +311,7 @@ var forbidden = map[string][]string{
 	"security/quota":            {"net", "os"},
 
 	"admin/placement":      {"net", "os"},
+	"internal/verdict":     {"net", "os"},
 	"integration/sim":      {"net", "os"},
 	"integration/txncheck": {"net", "os"},
 

@@ -10,6 +10,7 @@ import (
 	"blumfeld/admin"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/verdict"
 )
 
 // shownBrokers keeps the status on one screen. Of a larger cluster, it shows only the brokers in trouble.
@@ -22,8 +23,7 @@ type status struct {
 	Partitions  int          `json:"partitions"`
 	Brokers     []broker     `json:"brokers"`
 	Controllers []controller `json:"controllers"`
-	Problems    findings     `json:"problems"`
-	Notes       findings     `json:"notes"`
+	verdict.Verdict
 }
 
 type broker struct {
@@ -48,7 +48,7 @@ func statusCommand(c *call.Call) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			s := newStatus(h, time.Now())
+			s := newStatus(verdict.Facts{Health: h}, time.Now())
 			if err := c.Print(s, func() error { return s.print(c.Terminal) }); err != nil || s.Well {
 				return err
 			}
@@ -57,11 +57,11 @@ func statusCommand(c *call.Call) *cobra.Command {
 	}
 }
 
-func newStatus(h *admin.Health, now time.Time) status {
-	problems, notes := judge(h, now)
+func newStatus(h verdict.Facts, now time.Time) status {
+	v := verdict.Judge(h, now)
 	s := status{
-		Well: len(problems) == 0, ClusterID: h.ClusterID, Topics: len(h.Topics), Brokers: []broker{}, Controllers: list(controllersOf(h.Quorum)),
-		Problems: list(problems), Notes: list(notes),
+		Well: v.Well(), ClusterID: h.ClusterID, Topics: len(h.Topics), Brokers: []broker{}, Controllers: list(controllersOf(h.Quorum)),
+		Verdict: v,
 	}
 	for _, t := range h.Topics {
 		s.Partitions += len(t.Partitions)
@@ -82,6 +82,12 @@ func newStatus(h *admin.Health, now time.Time) status {
 		s.Brokers = append(s.Brokers, b)
 	}
 	return s
+}
+
+func printFindings(t *terminal.Terminal, title string, all verdict.Findings) {
+	for _, f := range all {
+		t.Printf("%-8s %s\n%-8s %s\n", title, f.String(), "", f.Remedy)
+	}
 }
 
 func (s status) print(t *terminal.Terminal) error {
@@ -115,8 +121,8 @@ func (s status) print(t *terminal.Terminal) error {
 		t.Printf("and %d that are up; --json lists them\n", hidden)
 	}
 	t.Printf("\n")
-	s.Problems.print(t, "PROBLEM")
-	s.Notes.print(t, "note")
+	printFindings(t, "PROBLEM", s.Problems)
+	printFindings(t, "note", s.Notes)
 	if s.Well {
 		t.Printf("Everything is well.\n")
 	}

@@ -96,7 +96,7 @@ func TestClusterDrain(t *testing.T) {
 
 		c.cluster("move %s --to 1,2 --replicas 2 --yes", topic).want(0)
 		c.nodes.Kill(0)
-		c.awaitCluster("status", call.Unwell, `down: broker 1`, `cluster drain ID`)
+		c.awaitCluster("status", call.Unwell, `down: broker 1`, `cluster drain 1`)
 		c.cluster("drain 1 --yes").want(0, `100% no replicas left`, `Drained and removed broker 1`)
 		c.awaitCluster("status", call.Unwell, `: 2 brokers`, `^2 .* up +\d +6 `, `^3 .* up +\d +6 `, `missing: controller 1`)
 	}, "blumfeld.balance.bytes.per.second=1000")

@@ -1,16 +1,14 @@
-package cluster
+package verdict
 
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/admin"
-	"blumfeld/cli/terminal"
 )
 
 // healthy has three nodes and the partition orders-0.
@@ -21,7 +19,7 @@ func healthy() (*admin.Health, *admin.Partition) {
 		Quorum: &admin.Quorum{Leader: 1}, MinISR: map[string]int{"orders": 2},
 	}
 	for id := int32(1); id <= 3; id++ {
-		h.Nodes = append(h.Nodes, &admin.Node{Broker: admin.Broker{ID: id}, State: admin.Up})
+		h.Nodes = append(h.Nodes, &admin.Node{Broker: admin.Broker{ID: id, Port: 9092}, State: admin.Up})
 		h.Quorum.Voters = append(h.Quorum.Voters, admin.Voter{ID: id})
 		h.Dirs = append(h.Dirs, admin.Dir{Broker: id, Path: "/data", Free: -1})
 	}
@@ -43,7 +41,7 @@ func TestJudge(t *testing.T) {
 		{func(h h, p p) { h.Nodes[2].State, h.Nodes[2].Port = admin.Down, -1 }, "broker_awaited[broker 3]", ""},
 		{func(h h, p p) { h.Nodes[0].State, h.Nodes[2].State = admin.Silent, admin.Down }, "broker_down[broker 3]broker_silent[broker 1]", ""},
 		{func(h h, p p) { h.Quorum.Voters[1].Missing = true }, "controller_missing[controller 2]", ""},
-		{func(h h, p p) { h.Quorum.Leader = -1 }, "no_quorum[controller 1 controller 2 controller 3]", ""},
+		{func(h h, p p) { h.Quorum.Leader = -1 }, "no_quorum[controller 1 controller 2 controller 3]unchecked[the leaders and replicas of all partitions]", ""},
 		{func(h h, p p) { h.Quorum, h.Gaps = nil, []error{errors.New("the controllers")} }, "unchecked[the controllers]", ""},
 		{func(h h, p p) { h.Dirs[0].Free, h.Dirs[1].Err = 0, kerr.KafkaStorageError }, "dir_offline[/data of broker 2]dir_full[/data of broker 1]", ""},
 		{func(h h, p p) { p.Leader, p.ISR = -1, nil }, "no_leader[orders-0]", ""},
@@ -67,30 +65,14 @@ func TestJudge(t *testing.T) {
 	} {
 		health, partition := healthy()
 		tt.change(health, partition)
-		short := func(all findings) (text string) {
+		short := func(all Findings) (text string) {
 			for _, f := range all {
 				text += fmt.Sprint(f.Kind, f.Subjects)
 			}
 			return text
 		}
-		if problems, notes := judge(health, now); short(problems) != tt.problems || short(notes) != tt.notes {
-			t.Errorf("case %d: problems %q and notes %q, want %q and %q", i, short(problems), short(notes), tt.problems, tt.notes)
+		if v := Judge(Facts{Health: health}, now); short(v.Problems) != tt.problems || short(v.Notes) != tt.notes {
+			t.Errorf("case %d: problems %q and notes %q, want %q and %q", i, short(v.Problems), short(v.Notes), tt.problems, tt.notes)
 		}
-	}
-}
-
-func TestStatusOfALargeClusterFitsOnOneScreen(t *testing.T) {
-	h, _ := healthy()
-	for id := int32(4); id <= 100; id++ {
-		h.Nodes = append(h.Nodes, &admin.Node{Broker: admin.Broker{ID: id}, State: admin.Up})
-	}
-	h.Nodes[49].State = admin.Down
-	for n := int32(1); n <= 10_000; n++ {
-		h.Topics[0].Partitions = append(h.Topics[0].Partitions, &admin.Partition{Topic: "orders", ID: n, Leader: -1, Replicas: []int32{50}})
-	}
-	var out strings.Builder
-	err := newStatus(h, time.Time{}).print(terminal.New(nil, &out, nil))
-	if text := out.String(); err != nil || strings.Count(text, "\n") > 24 || !strings.Contains(text, "broker 50") || !strings.Contains(text, "orders-5 and 9995 more") {
-		t.Errorf("%v:\n%s", err, text)
 	}
 }

@@ -1,0 +1,97 @@
+package verdict
+
+import (
+	"slices"
+
+	"blumfeld/admin"
+)
+
+// Facts is what is known about a cluster. Apache Kafka and older versions give only Health.
+type Facts struct {
+	*admin.Health
+	Kafka     bool                // the brokers are not Blumfeld
+	Reports   map[int32]Report    // of the brokers that are up
+	Unready   map[int32]Readiness // of the nodes that run, but do not serve
+	Differing []int32             // the brokers whose metadata stays different from that of the others
+}
+
+// Readiness is what a node tells everybody, without a login. So it names no topic.
+type Readiness struct {
+	Node     int32   `json:"node"`
+	Reason   string  `json:"reason"` // why it cannot serve clients; "": it can
+	Starting bool    `json:"starting"`
+	Voters   []int32 `json:"waits_for_majority_of,omitempty"`
+}
+
+// Report is what only a broker itself knows.
+type Report struct {
+	Readiness
+	ClusterID  string
+	Digest     uint64 // of its topics, leaders and replicas
+	Controller int32  // the active one; -1: it knows none
+	Joined     bool
+	Leaderless []Leaderless // the partitions of its replicas
+	Verdict                 // on the broker's own parts
+}
+
+// Leaderless says what a replica of a partition without a leader is worth.
+type Leaderless struct {
+	admin.Place
+	Lost     bool // it could lead, but has lost records
+	Empty    bool // it began with an empty log, so even an unclean election prefers to wait for another one
+	Electing bool // the partition needs no unclean election, at most the word of the other registered replicas
+}
+
+// Stale reports whether the broker that has described the partitions knows no active controller. Then nobody keeps this description true.
+func (f Facts) Stale() bool {
+	return f.Quorum != nil && (f.Quorum.Leader < 0 || 2*len(f.missingVoters()) >= len(f.Quorum.Voters))
+}
+
+// changes reports whether the cluster is known to accept changes of its metadata.
+func (f Facts) changes() bool { return f.Quorum != nil && !f.Stale() }
+
+func (f Facts) missingVoters() (ids []int32) {
+	for _, v := range f.Quorum.Voters {
+		if v.Missing {
+			ids = append(ids, v.ID)
+		}
+	}
+	return ids
+}
+
+// joined reports whether the cluster chooses its voters.
+func (f Facts) joined() bool {
+	for _, r := range f.Reports {
+		return r.Joined
+	}
+	return f.Automatic // an older version tells no more than this default of a joined cluster
+}
+
+func (f Facts) nodes(match func(*admin.Node) bool) (ids []int32) {
+	for _, n := range f.Nodes {
+		if match(n) {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+func (f Facts) is(id int32, match func(*admin.Node) bool) bool {
+	return slices.ContainsFunc(f.Nodes, func(n *admin.Node) bool { return n.ID == id && match(n) })
+}
+
+// runs reports whether the process of a node has answered.
+func (f Facts) runs(id int32) bool {
+	_, answers := f.Unready[id]
+	return answers || f.is(id, up)
+}
+
+func up(n *admin.Node) bool { return n.State == admin.Up }
+
+// awaited reports whether a broker has not registered since restore or recover.
+func awaited(n *admin.Node) bool { return n.Port < 0 }
+
+func registered(n *admin.Node) bool { return n.Port != 0 }
+
+// dead reports whether a broker is fenced and does not answer.
+func (f Facts) dead(n *admin.Node) bool { return n.State == admin.Down && !awaited(n) && !f.runs(n.ID) }
