@@ -212,9 +212,10 @@ var allowed = map[string][]string{
 
 	"integration/groupcheck": {},                                                // groupcheck owns the rules for correct groups
 	"integration/members":    {"integration/groupcheck", "integration/process"}, // members owns the members of groups in the tests with faults, and records their history for groupcheck
-	"integration/proxy":      {},                                                // proxy causes network faults between a client and its brokers
-	"integration/txncheck":   {},                                                // txncheck owns the rules for correct transactions
-	"integration/workload":   {"integration/proxy", "integration/txncheck"},     // workload owns the clients of the tests with faults, and records their history for txncheck
+	"integration/operator":   {"integration/process", "integration/txncheck", "protocol/batch"},
+	"integration/proxy":      {},                                            // proxy causes network faults between a client and its brokers
+	"integration/txncheck":   {},                                            // txncheck owns the rules for correct transactions
+	"integration/workload":   {"integration/proxy", "integration/txncheck"}, // workload owns the clients of the tests with faults, and records their history for txncheck
 }
 
 // everywhere lists the small packages that every package may import. Only tests and their tools need integration/wait.
@@ -264,6 +265,7 @@ var allowedInTests = map[string][]string{
 	"controller/txn":            {"controller/etcd", "integration/script"}, // the tests measure the cost of transactions in the real store, etcd
 	"integration":               {"integration/process"},
 	"integration/node":          {"integration/namespace", "integration/process", "integration/txncheck", "integration/workload"},
+	"integration/operator":      {"integration/namespace"},
 	"integration/cluster":       {"broker/peer", "integration/namespace", "integration/workload", "security/certs"},
 	"logstore":                  {"integration/script"},
 

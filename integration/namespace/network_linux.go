@@ -61,6 +61,12 @@ func (n *Network) setUp(hosts int) error {
 	return nil
 }
 
+// AddHost creates one more host, and returns its number. No other call may run at the same time.
+func (n *Network) AddHost() (int, error) {
+	host := len(n.hosts)
+	return host, n.addHost(host)
+}
+
 // addHost creates a namespace and its link to the router.
 func (n *Network) addHost(i int) error {
 	err := onThread(func() error {
@@ -129,6 +135,20 @@ func (n *Network) Cut(from, to int) error {
 // Heal ends a Cut.
 func (n *Network) Heal(from, to int) error {
 	return rule(unix.RTM_DELRULE, 100, unix.FR_ACT_BLACKHOLE, link(from, to)...)
+}
+
+// Block is like Cut, but only for the packets to one port, as with a firewall. So the other host can still open and use connections.
+func (n *Network) Block(from, to int, port uint16) error {
+	return rule(unix.RTM_NEWRULE, 101, unix.FR_ACT_BLACKHOLE, linkToPort(from, to, port)...)
+}
+
+// Unblock ends a Block.
+func (n *Network) Unblock(from, to int, port uint16) error {
+	return rule(unix.RTM_DELRULE, 101, unix.FR_ACT_BLACKHOLE, linkToPort(from, to, port)...)
+}
+
+func linkToPort(from, to int, port uint16) [][]byte {
+	return append(link(from, to), attribute(unix.FRA_DPORT_RANGE, encode([2]uint16{port, port})))
 }
 
 func link(from, to int) [][]byte {

@@ -28,16 +28,22 @@ func ClientOptions(addrs ...string) []kgo.Opt {
 
 // AdminLogin returns the further options of a client for a node that has started with --secure. They fit all nodes of its cluster.
 func (o Options) AdminLogin() ([]kgo.Opt, error) {
+	settings, password, err := o.AdminSecrets()
+	return []kgo.Opt{kgo.Dialer(DialKilledTLS(settings)), kgo.SASL(scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism())}, err
+}
+
+// AdminSecrets returns the settings for TLS and the password of the user admin, for a node that has started with --secure.
+func (o Options) AdminSecrets() (*tls.Config, string, error) {
 	authority, err := os.ReadFile(filepath.Join(o.Dir, "client", "ca.pem"))
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	settings := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost"}
 	settings.RootCAs.AppendCertsFromPEM(authority)
 	properties, err := os.ReadFile(filepath.Join(o.Dir, "client", "librdkafka.properties"))
 	_, rest, _ := strings.Cut(string(properties), "\nsasl.password=")
 	password, _, _ := strings.Cut(rest, "\n")
-	return []kgo.Opt{kgo.Dialer(DialKilledTLS(settings)), kgo.SASL(scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism())}, err
+	return settings, password, err
 }
 
 // DialKilled connects to a broker that may be killed at any moment. If a connection ends before the first response, kgo

@@ -40,7 +40,10 @@ func (o Options) Addr() string {
 	return net.JoinHostPort(cmp.Or(o.Host, localhost), strconv.Itoa(o.Port))
 }
 
-func (o Options) command() *exec.Cmd {
+func (o Options) command() *exec.Cmd { return exec.Command(o.Binary, o.Flags()...) }
+
+// Flags returns the arguments of the broker. The commands for one node, such as backup, need them too.
+func (o Options) Flags() []string {
 	protocol := "PLAINTEXT"
 	if o.secure() {
 		protocol = "SASL_SSL"
@@ -49,7 +52,7 @@ func (o Options) command() *exec.Cmd {
 	if o.Join != "" {
 		args = append(args, "--join", o.Join, "--token-file", o.TokenFile)
 	}
-	return exec.Command(o.Binary, append(args, o.Args...)...)
+	return append(args, o.Args...)
 }
 
 // Broker is a running Blumfeld process.
@@ -62,10 +65,8 @@ type Broker struct {
 	exited chan struct{} // closed when the process has ended
 }
 
-// Start starts a broker and waits until it responds to ApiVersions. Start fails if
-// the process or ctx ends first. Then the error includes the broker's output, and the
-// process no longer runs.
-func Start(ctx context.Context, o Options) (*Broker, error) {
+// Launch starts a broker that may never respond, and does not wait for it.
+func Launch(o Options) (*Broker, error) {
 	b := &Broker{
 		cmd:    o.command(),
 		addr:   o.Addr(),
@@ -74,7 +75,6 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 		exited: make(chan struct{}),
 	}
 	b.cmd.Stdout, b.cmd.Stderr = b.stdout, b.stderr
-	began := time.Now()
 	if err := b.cmd.Start(); err != nil {
 		return nil, err
 	}
@@ -82,7 +82,18 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 		_ = b.cmd.Wait() // the exit code is in ProcessState
 		close(b.exited)
 	}()
+	return b, nil
+}
 
+// Start starts a broker and waits until it responds to ApiVersions. Start fails if
+// the process or ctx ends first. Then the error includes the broker's output, and the
+// process no longer runs.
+func Start(ctx context.Context, o Options) (*Broker, error) {
+	began := time.Now()
+	b, err := Launch(o)
+	if err != nil {
+		return nil, err
+	}
 	starting, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {

@@ -1,0 +1,133 @@
+package operator
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// action is something that an operator does, or that happens to one.
+type action struct {
+	usage    string
+	weight   int
+	released bool          // the generator also uses it while a node has the released version, whose faults are known
+	lasts    time.Duration // the load runs at least this long before the next step
+	// pick chooses the operands and notes the effect, or returns false.
+	pick func(*plan) bool
+	// do must bear any state, because people edit scripts. It returns an error if the cluster refuses, which breaks no law.
+	do func(w *world, topic string, nodes []*node) error
+}
+
+func (a action) name() string { return strings.Fields(a.usage)[0] }
+
+func actionOf(name string) (action, bool) {
+	for _, a := range actions() {
+		if a.name() == name {
+			return a, true
+		}
+	}
+	return action{}, false
+}
+
+func actions() []action {
+	return []action{
+		{usage: "check", do: func(w *world, _ string, _ []*node) error { w.check(); return nil }},
+		// The timeouts of the cluster have time to strike.
+		{usage: "wait", weight: 4, lasts: 20 * time.Second, do: func(*world, string, []*node) error { return nil },
+			pick: func(p *plan) bool {
+				return len(p.up()) > 0 && (len(p.faulty) > 0 || len(p.down) == 1 && len(p.members) > 3)
+			}},
+		{usage: "stop NODE...", weight: 5, released: true, do: each((*world).stop),
+			pick: func(p *plan) bool { return p.one(p.up()) && p.into(&p.down) }},
+		{usage: "kill NODE...", weight: 3, released: true, do: each((*world).kill),
+			pick: func(p *plan) bool { return p.some(p.up(), 2) && p.into(&p.down) }},
+		{usage: "start NODE...", weight: 10, released: true, do: together((*world).start),
+			pick: func(p *plan) bool { return p.some(p.down, 3) && p.outOf(&p.down) }},
+		{usage: "join NODE", weight: 2, released: true, do: together((*world).start), pick: (*plan).newcomer},
+		{usage: "drain NODE", weight: 2, do: each((*world).drain),
+			pick: func(p *plan) bool { return len(p.up()) > 1 && p.harm(p.brokers()) && p.leaves() }},
+		{usage: "update NODE...", weight: 20, released: true, do: each((*world).update),
+			pick: func(p *plan) bool { return p.some(p.old, 3) && p.outOf(&p.old, &p.down) }},
+		{usage: "secure", weight: 1, do: together((*world).makeSecure),
+			pick: func(p *plan) bool { return !p.Static && !p.Secure && set(&p.Secure, true) && set(&p.down, nil) }},
+
+		{usage: "create TOPIC NODE...", weight: 3, released: true, do: (*world).create,
+			pick: func(p *plan) bool {
+				return p.topic(except([]string{"pairs", "red", "blue"}, p.topics...)...) && p.some(p.up(), 3) && set(&p.topics, append(p.topics, p.step.Topic))
+			}},
+		{usage: "delete TOPIC", weight: 1, released: true, do: (*world).delete,
+			pick: func(p *plan) bool { return p.topic(p.topics...) && set(&p.topics, except(p.topics, p.step.Topic)) }},
+		{usage: "move TOPIC NODE...", weight: 3, released: true, do: (*world).move,
+			pick: func(p *plan) bool {
+				return len(p.members) > 1 && p.topic(append([]string{compacted, transacted, offsets, schemas}, p.topics...)...) && p.some(p.up(), 3)
+			}},
+
+		{usage: "backup NODE", weight: 3, released: true, do: each((*world).backUp),
+			pick: func(p *plan) bool { return p.one(p.controllers()) && set(&p.backup, true) }},
+		// All nodes lose the metadata, and this one gets it back.
+		{usage: "restore NODE", weight: 4, do: each((*world).restore),
+			pick: func(p *plan) bool { return p.backup && p.one(except(p.controllers(), p.harmed)) && set(&p.due, true) }},
+		{usage: "recover NODE", weight: 1, do: each(func(w *world, n *node) error { return w.rebuild(n, "recover") }),
+			pick: func(p *plan) bool { return p.one(except(p.controllers(), p.harmed)) && set(&p.due, true) }},
+		// These nodes lose their disks, and the best of the other controllers continues alone.
+		{usage: "recover-quorum [NODE...]", weight: 2, do: together((*world).recoverQuorum),
+			pick: func(p *plan) bool {
+				return len(p.controllers()) > 2 && p.harmed == 0 && p.some(p.controllers(), 2) && set(&p.due, true)
+			}},
+
+		{usage: "empty NODE", weight: 2, do: each((*world).empty),
+			pick: func(p *plan) bool { return len(p.members) > 1 && p.harm(p.members) && p.into(&p.down) }},
+		// The node loses its disk, and starts without --join.
+		{usage: "reinstall NODE", weight: 1, do: each((*world).reinstall),
+			pick: func(p *plan) bool { return !p.Static && len(p.up()) > 2 && p.harm(p.members[:1]) && set(&p.due, true) }},
+		// The machine never returns.
+		{usage: "lose NODE", weight: 1, do: each((*world).lose),
+			pick: func(p *plan) bool { return len(p.controllers()) > 2 && p.harm(p.members) && p.leaves() }},
+		{usage: "copy NODE", weight: 4, lasts: 3 * time.Second, released: true, do: each((*world).copyDisk),
+			pick: func(p *plan) bool { return p.one(except(p.members, p.copied...)) && p.into(&p.copied) }},
+		{usage: "put-back NODE", weight: 6, do: each((*world).putBack),
+			pick: func(p *plan) bool { return p.harm(p.copied) && p.outOf(&p.copied, &p.down) }},
+		// A copy of the disk runs on another machine until the next check. A drill first gives it recover-quorum.
+		{usage: "clone NODE", weight: 1, do: each(func(w *world, n *node) error { return w.clone(n, false) }),
+			pick: func(p *plan) bool { return len(p.members) > 1 && p.harm(p.up()) }},
+		{usage: "drill NODE", weight: 1, do: each(func(w *world, n *node) error { return w.clone(n, true) }),
+			pick: func(p *plan) bool { return len(p.members) > 2 && p.harm(except(p.controllers(), p.down...)) }},
+
+		{usage: "readdress NODE...", weight: 2, do: together((*world).readdress),
+			pick: func(p *plan) bool {
+				return (p.random.IntN(2) == 0 && p.all(p.members) || p.one(p.members)) && p.outOf(&p.down)
+			}},
+		// The second node is new, and joins at the address of the first one, which gets another.
+		{usage: "reuse NODE NODE", weight: 3, do: together((*world).reuse),
+			pick: func(p *plan) bool { return !p.Static && p.one(p.down) && p.newcomer() }},
+		{usage: "hang NODE", weight: 2, do: each((*world).hang),
+			pick: func(p *plan) bool { return p.one(except(p.up(), p.faulty...)) && p.into(&p.faulty) }},
+		// The first node cannot connect to the others, or they cannot connect to it. Clients reach all.
+		{usage: "cut-from NODE NODE...", weight: 1, pick: pickCut,
+			do: func(w *world, _ string, nodes []*node) error { return w.cut(nodes[:1], nodes[1:]) }},
+		{usage: "cut-to NODE NODE...", weight: 1, pick: pickCut,
+			do: func(w *world, _ string, nodes []*node) error { return w.cut(nodes[1:], nodes[:1]) }},
+		// The disk and the network of the node work again.
+		{usage: "repair NODE", weight: 5, do: each(func(w *world, n *node) error { w.repair(n); return nil }),
+			pick: func(p *plan) bool { return p.one(p.faulty) && p.outOf(&p.faulty) }},
+	}
+}
+
+func pickCut(p *plan) bool {
+	return len(p.members) > 1 && p.one(p.up()) && p.into(&p.faulty) && (p.random.IntN(2) == 0 && p.all(p.members) || p.one(p.members))
+}
+
+func each(do func(*world, *node) error) func(*world, string, []*node) error {
+	return func(w *world, _ string, nodes []*node) (last error) {
+		for _, n := range nodes {
+			if err := do(w, n); err != nil {
+				last = fmt.Errorf("%v: %w", n, err)
+			}
+		}
+		return last
+	}
+}
+
+func together(do func(*world, ...*node) error) func(*world, string, []*node) error {
+	return func(w *world, _ string, nodes []*node) error { return do(w, nodes...) }
+}

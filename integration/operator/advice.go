@@ -1,0 +1,138 @@
+package operator
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// thinkTime is how long the operator lets a remedy work, before repeating it or taking a harsher one.
+const thinkTime = 10 * time.Second
+
+// adviser is the operator during a check. It knows which machines are gone, and otherwise does what it is told.
+type adviser struct {
+	*world
+	since time.Time // of the last remedy that was new
+	tried map[string]time.Time
+}
+
+// due reports whether to try a remedy now, and notes the try.
+func (a *adviser) due(remedy string) bool {
+	last, again := a.tried[remedy]
+	if time.Since(last) < thinkTime {
+		return false
+	}
+	if a.tried[remedy] = time.Now(); !again {
+		a.since = time.Now()
+	}
+	return true
+}
+
+// follow takes the harmless remedies at once. If they have not helped for a while, it takes the best other one that has waited longest.
+func (a *adviser) follow(s status) {
+	if !slices.ContainsFunc(s.Problems, func(f finding) bool { return f.Commands != nil }) {
+		s.Problems = a.plainAdvice(s)
+	}
+	var stopped []*node
+	var best *command
+	var reason finding
+	for _, f := range s.Problems {
+		for _, c := range f.Commands {
+			switch n := a.member(c.Node); {
+			case c.Action == "wait" || c.Action != "run" && n == nil || slices.ContainsFunc(c.IfGone, a.mayReturn):
+			case c.Action == "start":
+				stopped = append(except(stopped, n), n)
+			case c.Action == "repair":
+				if a.repair(n) {
+					a.since, a.Advice = time.Now(), append(a.Advice, f.Kind+": repair")
+				}
+			case best == nil || a.tried[c.String()].Before(a.tried[best.String()]):
+				best, reason = &c, f
+			}
+		}
+	}
+	a.revive(stopped...)
+	if best != nil && time.Since(a.since) > thinkTime && a.due(best.String()) {
+		a.carryOut(reason, *best)
+	}
+}
+
+// plainAdvice stands in if no node answers, or if the status is that of the released version, which has no commands.
+func (a *adviser) plainAdvice(s status) []finding {
+	all := []finding{{Kind: "no advice"}}
+	for _, n := range a.members() {
+		all[0].Commands = append(all[0].Commands, command{Action: "repair", Node: n.id}, command{Action: "start", Node: n.id})
+	}
+	for _, f := range s.Problems {
+		switch f.Kind {
+		case "broker_down":
+			for _, n := range a.nodes {
+				f.Commands = append(f.Commands, command{Action: "run", Args: []string{"cluster", "drain", fmt.Sprint(n.id), "--yes"}, IfGone: []int{n.id}})
+			}
+		case "no_leader":
+			f.Commands = []command{{Action: "run", Args: []string{"cluster", "elect", "--unclean", "--yes"}, LosesRecords: true}}
+		case "hanging_transaction":
+			f.Commands = []command{{Action: "run", Args: []string{"cluster", "transactions", "abort", "--hanging", "--yes"}}}
+		}
+		all = append(all, f)
+	}
+	return all
+}
+
+func (a *adviser) member(id int) *node {
+	for _, n := range a.members() {
+		if n.id == id {
+			return n
+		}
+	}
+	return nil
+}
+
+// mayReturn is false for a machine that is gone, and for one with an empty disk that could not join.
+func (a *adviser) mayReturn(id int) bool {
+	n := a.member(id)
+	return n != nil && (n.ready() || !n.blank() || len(a.holdings(n)) > 0 || time.Since(a.since) < recipeTime)
+}
+
+// revive starts the nodes that do not run. If one has ended with a remedy, it follows that.
+func (a *adviser) revive(nodes ...*node) {
+	nodes = filter(nodes, func(n *node) bool { return !n.running() && a.due(fmt.Sprint("start ", n)) })
+	for _, n := range nodes {
+		if words := n.lastWords(); words != "" {
+			a.logf("%v has ended: %s", n, words)
+			if strings.Contains(words, "--join") || strings.Contains(words, "token") {
+				a.Advice = append(a.Advice, "last words: join")
+				_ = a.join(n)
+			}
+		}
+	}
+	_ = a.start(nodes...) // the next status tells
+}
+
+func (a *adviser) carryOut(f finding, c command) {
+	a.logf("following %v", c)
+	a.Advice, a.receipts = append(a.Advice, f.Kind+": "+c.Action), nil
+	var err error
+	switch n := a.member(c.Node); c.Action {
+	case "run":
+		err = a.ask(c.Args...)
+	case "restart":
+		a.stopAll(n)
+		err = a.start(n)
+	case "run_stopped":
+		if c.StopAll {
+			a.halt()
+			defer a.resume(n)
+		}
+		a.stopAll(n)
+		_, err = a.runOn(n, c.Args...)
+		_ = a.start(n)
+	default:
+		a.fail(fmt.Errorf("law (d): the status advises the unknown action %q", c.Action))
+	}
+	if c.LosesRecords && err == nil {
+		a.load.accept(f.Subjects)
+		a.rewound = true
+	}
+}

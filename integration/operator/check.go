@@ -1,0 +1,117 @@
+package operator
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"blumfeld/integration/txncheck"
+	"blumfeld/integration/wait"
+)
+
+// lieTime is how long a status may be well, in at least three tries, while clients fail. The cluster needs some time to notice a fault.
+const lieTime = 45 * time.Second
+
+// check follows the status until it is well, and checks the laws. Only then does it mend what the status has not asked for, and checks again.
+func (w *world) check() {
+	w.endOutsiders()
+	var (
+		advice = adviser{world: w, since: time.Now(), tried: make(map[string]time.Time)}
+		lies   []time.Time
+	)
+	try := func() error {
+		s := w.status()
+		w.retire(s)
+		if !s.Well {
+			lies = nil
+			_ = w.round(shortRound)
+			advice.follow(s)
+			return fmt.Errorf("law (d): the advice does not help: %v", s)
+		}
+		r, err := w.serves()
+		if err != nil {
+			err = fmt.Errorf("law (c): the status is well, but: %w", err)
+			if lies = append(lies, time.Now()); len(lies) >= 3 && time.Since(lies[0]) > lieTime {
+				w.fail(err)
+			}
+			return err
+		}
+		lies = nil
+		if absent := filter(w.members(), func(n *node) bool { return !n.ready() || !s.lists(n.id) }); w.repair(w.nodes...) || len(absent) > 0 {
+			advice.revive(absent...)
+			return fmt.Errorf("law (d): the status is well, but without %v", absent)
+		}
+		if len(s.unfinished()) > 0 {
+			return fmt.Errorf("law (d): the cluster does not finish: %v", s)
+		}
+		w.audit(s, r)
+		return nil
+	}
+	// Each new remedy gets the whole limit.
+	err := w.retry(wait.Limit, try)
+	for err != nil && w.ctx.Err() == nil && time.Since(advice.since) < wait.Limit {
+		err = w.retry(wait.Limit-time.Since(advice.since), try)
+	}
+	for _, n := range w.members() {
+		if err != nil && n.lastWords() != "" {
+			err = fmt.Errorf("%w\n%v has ended: %s", err, n, n.lastWords())
+		}
+	}
+	w.must(err)
+}
+
+// retire switches off the nodes whose drain has ended. That excuses no record.
+func (w *world) retire(s status) {
+	for _, n := range w.members() {
+		if n.draining && s.Well && !s.lists(n.id) {
+			w.logf("%v has left", n)
+			w.stopAll(n)
+			n.gone = true
+		}
+	}
+}
+
+// serves writes to all partitions, and reads them.
+func (w *world) serves() (*reading, error) {
+	targets := w.targets()
+	if len(targets) == 0 {
+		return nil, errors.New("no node runs")
+	}
+	w.load.registered = 0
+	if err := w.round(longRound); err != nil {
+		if w.rewound { // all logs of a topic can be destroyed; if not, the audit misses their records
+			_ = w.ask("topic", "create", "--if-not-exists", transacted+":2")
+			_ = w.ask("topic", "add-partitions", transacted, "2", "--total")
+		}
+		return nil, err
+	}
+	var r *reading
+	err := w.retry(shortRound, func() (err error) { // the markers of a transaction come after its commit
+		if r, err = w.load.read(w.ctx, targets); err != nil {
+			w.logf("%v", err)
+		}
+		return err
+	})
+	return r, err
+}
+
+func (w *world) audit(s status, r *reading) {
+	told := s.text
+	for _, n := range w.members() {
+		told += n.output()
+	}
+	var err error
+	w.Fates, err = w.load.audit(r.served, w.holdings(w.members()...), func(folder string) bool {
+		return strings.HasSuffix(folder, "-stray") && strings.Contains(told, filepath.Base(folder))
+	})
+	w.logf("records: %+v", w.Fates)
+	w.must(err)
+	for _, a := range txncheck.Check(&r.txns) {
+		if !w.rewound || !slices.Contains([]txncheck.Kind{txncheck.Torn, txncheck.LostWrite}, a.Kind) {
+			w.fail(fmt.Errorf("law (c): %v", a))
+		}
+	}
+}

@@ -1,0 +1,148 @@
+package operator
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+const metadataFolder = "__cluster_metadata-0"
+
+// holdings searches the segments of some nodes for the values of the load. The load compresses nothing.
+func (w *world) holdings(nodes ...*node) holdings {
+	found := make(holdings)
+	for _, n := range nodes {
+		segments, _ := filepath.Glob(n.path("*", "*.log"))
+		for _, segment := range segments {
+			if folder := strings.TrimPrefix(filepath.Dir(segment), w.Dir+"/"); !strings.HasSuffix(folder, "-delete") {
+				data, _ := os.ReadFile(segment) // a running node may just have removed it
+				for _, number := range numbersIn(data) {
+					found[number] = append(found[number], folder)
+				}
+			}
+		}
+	}
+	return found
+}
+
+func (n *node) files() string {
+	var text strings.Builder
+	_ = filepath.Walk(n.path(), func(path string, info fs.FileInfo, err error) error {
+		if err == nil && !info.IsDir() {
+			fmt.Fprintln(&text, strings.TrimPrefix(path, n.path()), info.Size())
+		}
+		return nil
+	})
+	return text.String()
+}
+
+// replaceDisk kills a node, and gives it a copy of a folder, or with "" nothing. Only here does the operator destroy records.
+func (w *world) replaceDisk(n *node, with string) error {
+	err := w.kill(n)
+	had := w.holdings(n)
+	w.must(os.RemoveAll(n.path()))
+	if with != "" {
+		w.must(copyFolder(with, n.path()))
+	}
+	left := w.holdings(filter(w.nodes, func(n *node) bool { return !n.gone })...)
+	w.load.destroyed(had, left)
+	for number := range had {
+		w.rewound = w.rewound || !n.forced && len(left[number]) == 0
+	}
+	return err
+}
+
+func (w *world) empty(n *node) error { return w.replaceDisk(n, "") }
+
+func (w *world) lose(n *node) error {
+	n.gone = true
+	return w.empty(n)
+}
+
+func (w *world) reinstall(n *node) error {
+	w.must(w.empty(n))
+	n.outside = true
+	w.launch(n)
+	_ = w.await(n) // it should refuse to serve
+	return nil
+}
+
+func (w *world) copyDisk(n *node) error { return w.snapshot(n, n.disk+"-copy") }
+
+func (w *world) putBack(n *node) error {
+	if _, err := os.Stat(n.disk + "-copy"); err != nil {
+		return err
+	}
+	return errors.Join(w.stop(n), w.replaceDisk(n, n.disk+"-copy"), w.start(n))
+}
+
+// snapshot copies the files that a node has at one moment.
+func (w *world) snapshot(n *node, to string) error {
+	if !n.has(".") {
+		return errors.New("its disk is empty")
+	}
+	if n.running() && n.thaw == nil && n.process.Pause() == nil {
+		defer n.process.Resume()
+		for n.running() && !paused(n.process.PID()) && pause(w.ctx, time.Millisecond) {
+		}
+	}
+	w.must(errors.Join(os.RemoveAll(to), copyFolder(n.path(), to)))
+	return nil
+}
+
+// paused reports whether SIGSTOP has reached all threads of a process.
+func paused(pid int) bool {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
+	return !slices.ContainsFunc(threads, func(path string) bool {
+		stat, _ := os.ReadFile(path)
+		return !bytes.Contains(stat, []byte(") T "))
+	})
+}
+
+func copyFolder(from, to string) error {
+	if out, err := exec.Command("cp", "-a", "--sparse=always", from, to).CombinedOutput(); err != nil {
+		return fmt.Errorf("cp: %w: %s", err, out)
+	}
+	return nil
+}
+
+func (w *world) clone(n *node, drill bool) error {
+	c := w.addNode(n.id, fmt.Sprint("clone", w.load.step))
+	c.original, c.outside, c.binary = n, true, n.binary
+	c.forced = drill || !w.script.Setup.Static && !n.has("cluster/node.json") // the copy of a single node knows nobody to ask
+	err := w.snapshot(n, c.path())
+	if err == nil && drill {
+		_, err = w.runOn(c, "recover-quorum", fmt.Sprint(n.id))
+	}
+	if err != nil {
+		return errors.Join(err, w.lose(c))
+	}
+	w.launch(c)
+	_ = w.await(c) // it may refuse
+	return nil
+}
+
+// restartClones is a service manager that tries again, at the worst moment.
+func (w *world) restartClones() {
+	for _, c := range w.nodes {
+		if c.original != nil && !c.gone && !c.running() && !c.original.running() {
+			w.launch(c)
+			_ = w.await(c)
+		}
+	}
+}
+
+// endOutsiders discards the clones, and what a reinstalled node has written.
+func (w *world) endOutsiders() {
+	for _, n := range filter(w.nodes, func(n *node) bool { return n.outside && !n.gone }) {
+		n.gone, n.outside = n.original != nil, false
+		w.must(w.empty(n))
+	}
+}

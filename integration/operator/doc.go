@@ -1,0 +1,13 @@
+// Package operator owns the operator histories: seeded scripts of what people and accidents do to a cluster, their run over real processes
+// under a light load, and the laws that must hold.
+//
+//   - (a) An acknowledged record that some disk still has is served, or kept and named, until deletion or compaction removes it or the
+//     operator accepts its loss. Committed offsets and schemas count as records.
+//   - (b) Two halves of a cluster that can reach each other never both acknowledge writes, unless the operator has forced that.
+//   - (c) If the status is well, every partition takes a write and serves its records.
+//   - (d) If it is not well, following its advice makes it well.
+//
+// It must not know the inside of a broker. It has what an operator has: the commands, the output of the nodes, clients, and the files.
+//
+// script.go, generate.go and ledger.go are pure. actions.go has the table of actions, and check.go follows the status.
+package operator

@@ -1,0 +1,137 @@
+package operator
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+)
+
+// This file has the actions for which the docs give several steps.
+
+func (w *world) update(n *node) error {
+	w.stopAll(n)
+	n.binary = w.Binary
+	return w.start(n)
+}
+
+func (w *world) makeSecure(...*node) error {
+	w.stopAll(w.nodes...)
+	w.secure = true
+	return w.start(w.members()...)
+}
+
+func (w *world) readdress(nodes ...*node) error {
+	w.stopAll(nodes...)
+	w.repair(nodes...)
+	for _, n := range nodes {
+		n.host = w.newHost()
+	}
+	return w.start(nodes...)
+}
+
+func (w *world) reuse(nodes ...*node) error {
+	w.stopAll(nodes...)
+	nodes[0].host, nodes[1].host = nodes[1].host, nodes[0].host
+	return w.start(nodes[1])
+}
+
+// backUp tries the other nodes if this one has no metadata.
+func (w *world) backUp(first *node) (err error) {
+	file := filepath.Join(w.Dir, fmt.Sprint("backup", w.load.step))
+	for _, n := range append([]*node{first}, except(w.members(), first)...) {
+		if _, err = w.runOn(n, "backup", file); err == nil {
+			w.backup = file
+			break
+		}
+	}
+	return err
+}
+
+func (w *world) restore(n *node) error {
+	if w.backup == "" {
+		return errors.New("there is no backup")
+	}
+	return w.rebuild(n, "restore", w.backup)
+}
+
+// halt begins a recovery of the metadata.
+func (w *world) halt() {
+	w.endOutsiders()
+	w.repair(w.nodes...)
+	w.stopAll(w.members()...)
+	w.rewound = true
+}
+
+// rebuild destroys the metadata of all nodes, and runs restore or recover on one.
+func (w *world) rebuild(first *node, command ...string) error {
+	if len(w.holdings(first)) == 0 {
+		return errors.New("it has no logs")
+	}
+	w.halt()
+	for _, n := range w.members() {
+		w.must(os.RemoveAll(n.path(metadataFolder)))
+		if n != first {
+			w.must(os.RemoveAll(n.path("cluster")))
+		}
+	}
+	if _, err := w.runOn(first, command...); err != nil {
+		w.fail(fmt.Errorf("law (d): the metadata is lost, and %s fails: %w", command[0], err))
+	}
+	w.launch(first)
+	if !w.script.Setup.Static {
+		_ = w.await(first)
+	}
+	_ = w.start(w.members()...) // the check tries again
+	return nil
+}
+
+func (w *world) recoverQuorum(lost ...*node) error {
+	voters := filter(except(w.members(), lost...), func(n *node) bool { return n.has(metadataFolder + "/member") })
+	if len(voters) == 0 {
+		return errors.New("no controller would be left")
+	}
+	for _, n := range lost {
+		w.must(w.empty(n))
+	}
+	w.halt()
+	var best *node
+	var highest []int
+	for _, n := range voters {
+		out, err := w.runOn(n, "recover-quorum")
+		var end []int
+		for _, name := range []string{"term", "entry"} {
+			if match := regexp.MustCompile(name + ` (\d+)`).FindStringSubmatch(fmt.Sprint(out, err)); match != nil {
+				number, _ := strconv.Atoi(match[1])
+				end = append(end, number)
+			}
+		}
+		if slices.Compare(end, highest) > 0 {
+			best, highest = n, end
+		}
+	}
+	if best == nil {
+		return errors.New("no controller tells where its metadata ends")
+	}
+	if _, err := w.runOn(best, "recover-quorum", fmt.Sprint(best.id)); err != nil {
+		return err
+	}
+	w.resume(best)
+	return nil
+}
+
+// resume has the steps after recover-quorum. What fails here shows in the next check.
+func (w *world) resume(survivor *node) {
+	_ = w.start(survivor)
+	_ = w.start(w.members()...)
+	for _, n := range except(w.members(), survivor) {
+		if w.script.Setup.Static && n.id <= staticVoters {
+			_ = w.retry(recipeTime, func() error {
+				return errors.Join(w.start(n), w.ask("cluster", "controllers", "add", fmt.Sprint(n.id), w.address(n, controllerPort)))
+			})
+		}
+	}
+}

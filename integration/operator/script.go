@@ -1,0 +1,123 @@
+package operator
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Script is a history. Its text has the setup in the first line, and one step in each further line. # begins a comment.
+type Script struct {
+	Setup Setup
+	Steps []Step
+}
+
+// Setup is the cluster with which a history begins.
+type Setup struct {
+	Nodes    int
+	Static   bool // from properties, with the nodes 1 to 3 as controllers; otherwise node 1 begins alone
+	Secure   bool
+	Released bool // the nodes begin with the released version
+}
+
+const staticVoters = 3
+
+// Step is an action with its operands.
+type Step struct {
+	Action string
+	Topic  string
+	Nodes  []int
+}
+
+func (s Setup) String() string {
+	text := fmt.Sprint("joined ", s.Nodes)
+	if s.Static {
+		text = fmt.Sprint("properties ", s.Nodes)
+	} else if s.Nodes == 1 {
+		text = "single 1"
+	}
+	if s.Secure {
+		text += " secure"
+	}
+	if s.Released {
+		text += " released"
+	}
+	return text
+}
+
+func (s Step) String() string {
+	return strings.Join(strings.Fields(s.Action+" "+s.Topic+" "+list(s.Nodes, " ")), " ")
+}
+
+func (s Script) String() string {
+	text := fmt.Sprintln("setup", s.Setup)
+	for _, step := range s.Steps {
+		text += fmt.Sprintln(step)
+	}
+	return text
+}
+
+// Without returns the script without some actions.
+func (s Script) Without(names ...string) Script {
+	s.Steps = slices.DeleteFunc(slices.Clone(s.Steps), func(step Step) bool { return slices.Contains(names, step.Action) })
+	return s
+}
+
+// Parse reads the text of a script.
+func Parse(text string) (s Script, err error) {
+	for i, line := range strings.Split(text, "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		switch words := strings.Fields(line); {
+		case len(words) == 0:
+		case s.Setup.Nodes == 0:
+			s.Setup, err = parseSetup(words)
+		default:
+			var step Step
+			step, err = parseStep(words)
+			s.Steps = append(s.Steps, step)
+		}
+		if err != nil {
+			return Script{}, fmt.Errorf("line %d: %w", i+1, err)
+		}
+	}
+	if s.Setup.Nodes == 0 {
+		return Script{}, errors.New("the script has no setup")
+	}
+	return s, nil
+}
+
+func parseSetup(words []string) (Setup, error) {
+	const form = `setup ((single 1|joined [2-5])( secure)?|properties [3-5])( released)?`
+	if !regexp.MustCompile("^" + form + "$").MatchString(strings.Join(words, " ")) {
+		return Setup{}, errors.New("want " + form)
+	}
+	nodes, err := strconv.Atoi(words[2])
+	return Setup{nodes, words[1] == "properties", slices.Contains(words, "secure"), slices.Contains(words, "released")}, err
+}
+
+func parseStep(words []string) (Step, error) {
+	step, operands := Step{Action: words[0]}, words[1:]
+	a, ok := actionOf(step.Action)
+	if !ok {
+		return step, fmt.Errorf("unknown action %q", step.Action)
+	}
+	form := strings.NewReplacer(" [NODE...]", "( [1-9])*", " NODE...", "( [1-9])+", "NODE", "[1-9]", "TOPIC", "[a-z_]+").Replace(a.usage)
+	if !regexp.MustCompile("^" + form + "$").MatchString(strings.Join(words, " ")) {
+		return step, errors.New("want " + a.usage)
+	}
+	for _, word := range operands {
+		if id, err := strconv.Atoi(word); err == nil {
+			step.Nodes = append(step.Nodes, id)
+		} else {
+			step.Topic = word
+		}
+	}
+	return step, nil
+}
+
+func list(ids []int, separator string) string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(ids), "[]"), " ", separator)
+}

@@ -1,0 +1,54 @@
+package operator
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+)
+
+func TestGeneratedScripts(t *testing.T) {
+	used, setups := map[string]int{}, map[Setup]bool{}
+	for seed := range uint64(1000) {
+		s := Generate(seed)
+		if again, err := Parse(Generate(seed).String()); err != nil || !reflect.DeepEqual(again, s) {
+			t.Fatalf("seed %d:\n%vis replayed as\n%v%v", seed, s, again, err)
+		}
+		if len(s.Without("check").Steps) < 12 || s.Steps[len(s.Steps)-1].Action != "check" {
+			t.Fatalf("seed %d is too short, or does not end with a check:\n%v", seed, s)
+		}
+		setups[s.Setup] = true
+		for _, step := range s.Steps {
+			used[step.Action]++
+		}
+	}
+	for _, a := range actions() {
+		if used[a.name()] < 30 {
+			t.Errorf("1000 histories have %s only %d times", a.name(), used[a.name()])
+		}
+	}
+	if len(setups) != 26 {
+		t.Errorf("%d setups, want 26: %v", len(setups), setups)
+	}
+}
+
+func TestParse(t *testing.T) {
+	got, err := Parse("# edited\n\nsetup joined 2 secure\n  move red 2  1 # why\ncheck")
+	want := Script{Setup{Nodes: 2, Secure: true}, []Step{{"move", "red", []int{2, 1}}, {Action: "check"}}}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, %v", got, err)
+	}
+	for text, want := range map[string]string{
+		"":                           "no setup",
+		"stop 1":                     "line 1: want setup",
+		"setup properties 3 secure":  "line 1: want setup",
+		"setup joined 3\n\nfly 1":    `line 3: unknown action "fly"`,
+		"setup joined 3\nstop":       "want stop NODE...",
+		"setup joined 3\nhang 0":     "want hang NODE",
+		"setup joined 3\ncut-to 1":   "want cut-to NODE NODE...",
+		"setup joined 3\ncreate 1 2": "want create TOPIC NODE...",
+	} {
+		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %s", text, err, want)
+		}
+	}
+}

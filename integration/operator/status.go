@@ -1,0 +1,76 @@
+package operator
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// status is the output of cluster status --json.
+type status struct {
+	Well                 bool
+	Brokers, Controllers []struct{ ID int }
+	Problems, Notes      []finding
+
+	text   string
+	silent error // why there is no output
+}
+
+type finding struct {
+	Kind     string
+	Subjects []string
+	Commands []command
+}
+
+type command struct {
+	Action       string
+	Node         int
+	Args         []string
+	LosesRecords bool  `json:"loses_records"`
+	StopAll      bool  `json:"stop_all"`
+	IfGone       []int `json:"if_gone"`
+}
+
+func (w *world) status() (s status) {
+	out, err := w.query("cluster", "status", "--json")
+	if s.text = out; json.Unmarshal([]byte(out), &s) != nil {
+		s.silent = fmt.Errorf("no status: %v", err)
+	}
+	w.logf("status: %v", s)
+	return s
+}
+
+func (s status) String() string {
+	if s.silent != nil {
+		return s.silent.Error()
+	}
+	var parts []string
+	if s.Well {
+		parts = append(parts, "well")
+	}
+	for _, f := range append(s.unfinished(), s.Problems...) {
+		parts = append(parts, fmt.Sprintf("%s (%s) %v", f.Kind, strings.Join(f.Subjects, ", "), f.Commands))
+	}
+	return strings.Join(parts, "; ")
+}
+
+func (c command) String() string {
+	text := c.Action
+	if c.Node > 0 {
+		text += fmt.Sprint(" ", c.Node)
+	}
+	if text = strings.Join(append([]string{text}, c.Args...), " "); len(c.IfGone) > 0 {
+		text += " if gone " + list(c.IfGone, ",")
+	}
+	return "<" + text + ">"
+}
+
+// unfinished returns what the cluster has begun, and must finish by itself.
+func (s status) unfinished() []finding {
+	return filter(s.Notes, func(f finding) bool { return f.Kind == "moving" || f.Kind == "draining" })
+}
+
+func (s status) lists(id int) bool {
+	return slices.Contains(slices.Concat(s.Brokers, s.Controllers), struct{ ID int }{id})
+}
