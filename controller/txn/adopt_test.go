@@ -133,7 +133,7 @@ func TestSkipEpochs(t *testing.T) {
 	s := store.NewMem()
 	var ids []Adopted
 	for i, state := range []State{Empty, PrepareAbort, PrepareCommit, CompleteCommit} {
-		ids = append(ids, Adopted{TransactionalID: fmt.Sprint(i), State: state, ProducerID: int64(i), PreviousProducerID: -1, NextProducerID: -1,
+		ids = append(ids, Adopted{TransactionalID: fmt.Sprint(i), State: state, ProducerID: 1e9 + int64(i), PreviousProducerID: -1, NextProducerID: -1,
 			Epoch: []int16{5, 5, 5, maxEpoch - 50}[i], TimeoutMs: 1, UpdatedMs: millis(time.Now())})
 	}
 	if _, _, err := Adopt(t.Context(), s, ids, nil); err != nil {
@@ -148,10 +148,15 @@ func TestSkipEpochs(t *testing.T) {
 		d, _ := decodeMetadata(kv.Value)
 		got = append(got, d.epoch)
 	}
-	if want := []int16{105, 105, 5, maxEpoch - 1}; fmt.Sprint(got) != fmt.Sprint(want) {
+	if want := []int16{maxEpoch - 1, maxEpoch - 1, 5, maxEpoch - 1}; fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("the epochs of the producers are %v, want %v", got, want)
 	}
 	if epoch, err := shard.HighestEpoch(t.Context(), s, ownerPrefix); epoch != 107 {
 		t.Errorf("the coordinator epoch is %d, want 107; error %v", epoch, err)
+	}
+	assign(t, s)
+	c := startCoordinator(t, s, &fakeLeaders{})
+	if r := <-c.InitProducerID(InitProducerIDRequest{TransactionalID: "0", TimeoutMs: 1000, ProducerID: -1, Epoch: -1}); r.Err != nil || r.ProducerID == 1e9 || r.Epoch != 0 {
+		t.Errorf("the next producer gets %+v, want a new id: it must not commit what the old one has left open", r)
 	}
 }

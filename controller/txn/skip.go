@@ -8,9 +8,12 @@ import (
 	"blumfeld/controller/store"
 )
 
-// SkipEpochs repairs a store that has lost its newest changes, if the logs cannot be read. It raises the epochs of coordinators and producers
-// by `gap`, so that the leaders accept their markers and records. Running producers are fenced, and their open transactions will abort. It
+// SkipEpochs repairs a store that has lost its newest changes, if the logs cannot be read. It raises the epochs of coordinators
+// by `gap`, so that the leaders accept their markers. Running producers are fenced, and their open transactions will abort. It
 // must run before a Coordinator starts.
+//
+// Producers get their last epoch, and so continue under new ids. A log can have an open transaction that the store has lost, and the next
+// commit under the same id would make its records visible.
 //
 // A transaction that is about to commit keeps its epoch. With a higher one, its markers could commit a part of a later transaction.
 func SkipEpochs(ctx context.Context, s store.Store, gap int16) error {
@@ -31,7 +34,7 @@ func SkipEpochs(ctx context.Context, s store.Store, gap int16) error {
 		if err != nil || d.state == PrepareCommit || exhausted(d.epoch) {
 			continue // a damaged record must not prevent the repair
 		}
-		d.epoch, d.lastEpoch = min(d.epoch, maxEpoch-1-gap)+gap, noEpoch
+		d.epoch, d.lastEpoch = maxEpoch-1, noEpoch
 		if err := w.put(ctx, kv.Key, d.encode()); err != nil {
 			return err
 		}
