@@ -4,6 +4,7 @@ FUZZTIME ?= 60s
 ROUNDS ?= 50
 HISTORIES ?= 10m
 TXNS ?= 30m
+OPERATORS ?= 300
 SEEDS ?= 10000
 SEED ?= 0
 PARTITIONS ?= 10000
@@ -106,7 +107,7 @@ scale-cluster: ## kill and restart three nodes with PARTITIONS=10000 under load,
 update: ## update running nodes from the released version; needs git and a full clone
 	go test -tags history ./compat/promises -count=1 -timeout 30m -v -run '^TestUpdate$$' -seed $(SEED)
 
-torture: update ## run long tests with random faults; SEEDS=10000 is the number of simulated clusters and of interrupted moves, HISTORIES=10m is how long the test of logstore runs, ROUNDS=50 is the number of kills in each test of real brokers, TXNS=30m is how long the test of transactions runs; SEED=n repeats the random choices of seed n
+torture: update ## run long tests with random faults; SEEDS=10000 is the number of simulated clusters and of interrupted moves, HISTORIES=10m is how long the test of logstore runs, ROUNDS=50 is the number of kills in each test of real brokers, OPERATORS=300 is the number of operator histories, TXNS=30m is how long the test of transactions runs; SEED=n repeats the random choices of seed n
 	go test -tags system ./integration/sim -count=1 -timeout 90m -v -run '^TestCluster$$' -seeds $(SEEDS) -seed $(SEED)
 	go test -tags system ./logstore -count=1 -timeout 90m -v -run '^(TestHistories|TestCleanSurvives)$$' -for $(HISTORIES) -seed $(SEED)
 	go test ./broker/replica -count=1 -timeout 90m -run '^TestMoveCrash$$' -moves $(SEEDS) -moveseed $(SEED)
@@ -115,4 +116,5 @@ torture: update ## run long tests with random faults; SEEDS=10000 is the number 
 	go test -race -tags system ./controller/etcd/... ./integration/node -count=1 -timeout 90m
 	go test -tags synctests ./integration/cluster/bubble -count=1 -timeout 90m -v -rounds $(ROUNDS) -seed $(SEED)
 	go test -tags system ./integration/cluster -count=1 -timeout 90m -v -rounds $(ROUNDS) -seed $(SEED)
+	go test -tags system ./integration/operator -count=1 -timeout 6h -v -run '^TestHistories$$' -histories $(OPERATORS) -together 20 -seed $(SEED)
 	go test -tags system ./integration/node -count=1 -timeout 6h -v -run '^TestTransactions$$' -for $(TXNS) -seed $(SEED)

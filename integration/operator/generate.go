@@ -37,9 +37,9 @@ func Generate(seed uint64) Script {
 		p.old = p.members
 	}
 	// Each history prefers some actions, so that these meet each other more often than an even choice lets them.
-	var urn []action
+	var urn []*action
 	for _, a := range actions() {
-		urn = append(urn, slices.Repeat([]action{a}, a.weight*[]int{1, 1, 4}[r.IntN(3)])...)
+		urn = append(urn, slices.Repeat([]*action{&a}, a.weight*[]int{1, 1, 4}[r.IntN(3)])...)
 	}
 	s := Script{Setup: setup}
 	for left := minActions + r.IntN(3); left > 0; {

@@ -43,12 +43,15 @@ func TestHistories(t *testing.T) {
 	mustPass(t, all)
 }
 
+// TestSaved replays the histories that have found faults.
+func TestSaved(t *testing.T) { mustPass(t, saved(t, "testdata/*")) }
+
 // TestFindsReleasedFaults proves the machine with two ways in which the released version destroys records. Each new action changes all
 // histories, so the test looks for the first seeds that begin in the right way.
 func TestFindsReleasedFaults(t *testing.T) {
 	for name, beginning := range map[string]string{
-		"restore on a node that is behind": `^setup joined 3\nbackup .\n(stop|kill) 1\nrestore 1\ncheck\n`,
-		"old copy of the first broker":     `^setup joined 4\ncopy 1\nstop 4\nput-back 1\ncheck\n`,
+		"restore on a node that is behind": `^setup joined [3-5]( secure)?\nbackup .\n(stop|kill) 1\nrestore 1\n`,
+		"old copy of the first broker":     `^setup joined [45]( secure)?\ncopy 1\nstop [45]\nput-back 1\n`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
