@@ -25,10 +25,15 @@ type Health struct {
 }
 
 // Health reads the facts, with a fixed number of requests to each broker. It fails only if no seed answers.
-func (c *Client) Health(ctx context.Context) (*Health, error) {
+func (c *Client) Health(ctx context.Context) (*Health, error) { return c.health(ctx, true) }
+
+// QuickHealth is Health without the transactions, whose check makes the brokers open all idle logs.
+func (c *Client) QuickHealth(ctx context.Context) (*Health, error) { return c.health(ctx, false) }
+
+func (c *Client) health(ctx context.Context, transactions bool) (*Health, error) {
 	h := new(Health)
 	err := c.Settle(ctx, func() (err error) {
-		if h.Layout, err = c.Layout(ctx); err == nil {
+		if h.Layout, err = c.Layout(ctx); err == nil && transactions {
 			h.Hanging, h.Open = c.Hanging(ctx, h.Layout)
 		}
 		return err

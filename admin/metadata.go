@@ -85,8 +85,12 @@ func (t *Topic) Records() (sum int64) {
 }
 
 // Size returns the size in bytes of all partitions. Each partition counts once, without its copies on other brokers.
+// It is -1 if the size of a partition is.
 func (t *Topic) Size() (sum int64) {
 	for _, p := range t.Partitions {
+		if p.Size < 0 {
+			return -1
+		}
 		sum += p.Size
 	}
 	return sum

@@ -35,13 +35,15 @@ func (n *node) pages(s *server.Server, site site, set *replica.Set, measured *me
 	listeners := n.webListeners()
 	return web.NewHandler(web.Options{
 		Listeners: listeners, Hosts: site.hosts(), Rights: rights, Now: n.Now, Warn: s.Logger().Warn,
-		Ready:    n.ready.check,
-		InSync:   func() error { return checkInSync(n.controller.Image().Topics(), id) },
-		Metrics:  n.collector(s, measured),
-		Registry: n.registryRoutes(schemas),
-		Login:    site.login(listeners, n.Now, s.Logger()),
+		Ready:     n.checkReady,
+		Readiness: func() any { return n.readiness() },
+		InSync:    func() error { return checkInSync(n.controller.Image().Topics(), id) },
+		Metrics:   n.collector(s, measured),
+		Registry:  n.registryRoutes(schemas),
+		Login:     site.login(listeners, n.Now, s.Logger()),
 		Console: console.New(console.Options{
 			NodeID: id, Dial: s.DialFor, Visitor: n.visitors(s, schemas), Others: peer.Dialer{Network: n.Network}, Now: n.Now, Logger: n.Logger,
+			Facts: n.self.Facts, ActiveController: n.controller.Leader,
 			Reclaim:  s.Reclaim,
 			Consumed: func() int64 { return s.Traffic().Consumed },
 			Go:       s.Background,

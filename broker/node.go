@@ -15,6 +15,7 @@ import (
 	"blumfeld/broker/cluster"
 	"blumfeld/broker/config"
 	"blumfeld/broker/door"
+	"blumfeld/broker/internal/selfcheck"
 	"blumfeld/broker/join"
 	"blumfeld/broker/logdirs"
 	"blumfeld/broker/metrics"
@@ -41,6 +42,8 @@ type node struct {
 	front, parts stack
 
 	ready        readiness
+	lobby        *server.Lobby     // nil on a single node
+	self         *selfcheck.Broker // nil if the node is only a controller
 	tap          trace.Tap
 	configured   config.Listeners
 	listeners    []*server.Listener // for clients and brokers
@@ -120,7 +123,7 @@ func (n *node) listen(ctx context.Context) (err error) {
 	}
 	o := cluster.Options{
 		Doors: n.doors, Certificates: n.certificates.Sources, CheckTLS: n.certificates.Check, Image: n.image,
-		Values: n.Values, Network: n.Network, Ready: n.ready.check, Logger: n.Logger,
+		Values: n.Values, Network: n.Network, Ready: n.checkReady, Logger: n.Logger,
 		OpenStore: n.OpenStore, OpenVoter: n.withControllerMetrics(), LearnVoters: n.LearnVoters, OpenRemote: n.OpenRemote,
 		HasVoter: n.HasVoter, DiscardVoter: n.DiscardVoter,
 	}
@@ -201,6 +204,7 @@ func (n *node) openFiles(ctx context.Context) (err error) {
 		}
 	}
 	n.dirs.ReadInventory(n.cluster.Alone())
+	defer n.explainWait()()
 	if n.store, err = n.cluster.OpenStore(ctx, n.dirs.ClusterID); err != nil {
 		return fmt.Errorf("metadata: %w", err)
 	}
@@ -303,7 +307,7 @@ func limitConnections(s *server.Server, v config.Values) {
 func (n *node) serve(s *server.Server, ready func() error) {
 	for _, l := range n.listeners {
 		for _, socket := range l.Sockets {
-			s.Serve(socket, l.Name)
+			s.Serve(n.lobby.Yield(socket), l.Name)
 		}
 	}
 	if l := n.registryPort; l != nil {

@@ -35,6 +35,7 @@ func (n *node) addRegistry(deps *api.Deps, brokers *peer.Brokers) *registry.Serv
 	})
 	n.parts.push(s.Close)
 	deps.Schemas, deps.Operations = s, s.Operations()
+	n.addReport(deps, s)
 	return s
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"blumfeld/broker/peer"
 	"blumfeld/broker/search"
+	"blumfeld/internal/verdict"
 	"blumfeld/schema/registry"
 	"blumfeld/security/acl"
 )
@@ -51,6 +52,10 @@ type Options struct {
 	// Go runs a function in a goroutine of its own. The function gets the values of ctx, but its context ends only when the broker stops. Then the
 	// broker waits for the end of the function.
 	Go func(ctx context.Context, f func(context.Context))
+	// Facts returns what this broker knows about the health of the cluster, with the topics that a visitor sees. It can be nil.
+	Facts func(sees func(topic string) bool) verdict.Facts
+	// ActiveController returns a node id, or -1 if this broker knows none. It can be nil.
+	ActiveController func() int32
 	// Reclaim returns free memory to the operating system. The console calls it after a page with large records.
 	Reclaim func()
 	Trace   Tracer
@@ -230,6 +235,7 @@ func (c *console) serve(r route) http.Handler {
 		}
 		c.write(w, status, page, frame{
 			Title: v.title, Section: r.section, Host: v.host, User: who.name(), Token: c.token(who), Notes: v.allNotes(), Page: data, Took: c.Now().Sub(v.now),
+			Stale: c.stale(),
 		})
 	})
 }

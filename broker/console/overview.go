@@ -3,6 +3,8 @@ package console
 import (
 	"context"
 	"time"
+
+	"blumfeld/internal/verdict"
 )
 
 // overviewRows is how many topics and groups the overview lists.
@@ -16,10 +18,9 @@ type overviewPage struct {
 	TopicCount int // without Kafka's own topics
 	GroupCount int
 	Partitions int
-	Lag        int64 // of all groups
+	Lag        int64 // of all groups; -1: unknown
 	Size, Free int64 // in bytes: the logs of all brokers; the free space of the log directory that has the least
-	Leaderless int   // partitions without a leader
-	Lacking    int   // partitions that lack a replica in their ISR
+	Problems   verdict.Findings
 	Host       string
 	Sizes      bool // the visitor may see sizes and rates
 }
@@ -42,15 +43,7 @@ func readOverview(ctx context.Context, v *visit) (any, error) {
 	v.addSample(found.Topics, disks)
 	var topics []*topic
 	for _, t := range found.Topics {
-		for _, p := range t.Partitions {
-			page.Partitions++
-			if p.Leader < 0 {
-				page.Leaderless++
-			}
-			if p.Lacks() > 0 {
-				page.Lacking++
-			}
-		}
+		page.Partitions += len(t.Partitions)
 		if !t.Internal {
 			topics = append(topics, t)
 		}
@@ -60,6 +53,7 @@ func readOverview(ctx context.Context, v *visit) (any, error) {
 		return nil, err
 	}
 	page.Brokers = newBrokerRows(layout)
+	page.Problems = v.problems(ctx, layout)
 	for _, b := range page.Brokers {
 		for _, d := range disks[b.ID] {
 			b.addDisk(d.Size, d.Free)
@@ -106,6 +100,9 @@ func (page *overviewPage) addGroups(ctx context.Context, v *visit) error {
 	}
 	for _, g := range groups {
 		page.Lag += max(g.Lag(), 0)
+	}
+	if page.Lag == 0 && (len(v.admin.Gaps()) > 0 || page.Problems.Has("no_leader")) { // groups or ends are missing
+		page.Lag = -1
 	}
 	page.Groups = mostBehind(groupRows(groups), overviewRows)
 	var listed []*group

@@ -23,6 +23,7 @@ type frame struct {
 	Host           string
 	User           string // empty without security
 	Token          string // each form sends it back; see checkChange
+	Stale          bool   // see console.stale
 	Notes          []string
 	Took           time.Duration // how long the console needed to read the data of the page
 	Page           any
@@ -41,6 +42,7 @@ func (f frame) Every() string {
 
 func parseTemplates() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
+		"counted": counted, "recordCount": recordCount,
 		"number": number, "size": size, "plural": plural, "list": list, "time": formatTime, "camel": camel, "formats": allFormats,
 		"format": formatName, "version": versionAddress,
 	}).ParseFS(pages, "pages/*.html"))

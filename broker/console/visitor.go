@@ -92,17 +92,19 @@ func (v *visit) lacks(op acl.Operation, r acl.Resource) string {
 // seesSizes reports whether the visitor may see the sizes of logs and the traffic of the broker.
 func (v *visit) seesSizes() bool { return v.May(acl.Describe, acl.Cluster()) }
 
-// addSizes is admin.Client.AddSizes. Without the right, all sizes are -1.
-func (v *visit) addSizes(ctx context.Context, topics ...*topic) map[int32][]admin.Disk {
+// addSizes is admin.Client.AddSizes. A size is -1 without the right, or without an answer of the leader.
+func (v *visit) addSizes(ctx context.Context, topics ...*topic) (disks map[int32][]admin.Disk) {
 	if v.seesSizes() {
-		return v.admin.AddSizes(ctx, topics)
+		disks = v.admin.AddSizes(ctx, topics)
 	}
 	for _, t := range topics {
 		for _, p := range t.Partitions {
-			p.Size = -1
+			if disks[p.Leader] == nil {
+				p.Size = -1
+			}
 		}
 	}
-	return nil
+	return disks
 }
 
 // visibleSettings returns the configuration of a topic, or nil without the right.

@@ -24,6 +24,9 @@ import (
 // healthLimit is how long Check waits for the responses of the broker.
 const healthLimit = 3 * time.Second
 
+// reasonLimit is how long Check then waits for the reason of the silence.
+const reasonLimit = 500 * time.Millisecond
+
 // Check returns nil if a node serves clients. It sends the requests with which each client begins: ApiVersions and Metadata. Then it
 // asks /readyz on the same port. A listener with TLS or SASL gets only this last question, which needs no login. If `address` is empty,
 // Check asks the node with the configuration v.
@@ -40,9 +43,16 @@ func Check(ctx context.Context, dialer peer.Dialer, v config.Values, address str
 		}
 		nodeID = int32(config.NodeID.Of(v))
 	}
-	ctx, cancel := context.WithTimeout(ctx, healthLimit)
+	limited, cancel := context.WithTimeout(ctx, healthLimit)
 	defer cancel()
-	if err := ask(ctx, dialer, v, listenerAt(own, address), address, nodeID); err != nil {
+	if err := ask(limited, dialer, v, listenerAt(own, address), address, nodeID); err != nil {
+		if limited.Err() != nil { // a node that waits for a majority answers only HTTP
+			last, cancel := context.WithTimeout(ctx, reasonLimit)
+			defer cancel()
+			if reason := askReadiness(last, dialer, address); errors.As(reason, new(notReady)) {
+				err = reason
+			}
+		}
 		return fmt.Errorf("%s does not serve: %w", address, err)
 	}
 	_, err = fmt.Fprintf(out, "%s serves\n", address)

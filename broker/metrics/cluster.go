@@ -25,18 +25,19 @@ func clusterFamilies() []family {
 			func(s *snapshot) int { return s.image.TopicCount() }),
 		gauge("cluster_partitions", "Partitions of the cluster.",
 			func(s *snapshot) int { return s.image.PartitionCount() }),
-		gauge("cluster_offline_partitions", "Partitions of the cluster without a leader.",
-			partitionsWith(func(p metadata.PartitionState) bool { return p.Leader < 0 })),
+		{isGauge, "cluster_problems", "Brokers, partitions and so on that have a problem of `blumfeld cluster status`, as far as this broker knows. No series: no problem.", []string{"kind"}, problems},
+		whileCurrent(gauge("cluster_offline_partitions", "Partitions of the cluster without a leader.",
+			partitionsWith(func(p metadata.PartitionState) bool { return p.Leader < 0 }))),
 		gauge("cluster_moving_partitions", "Partitions of the cluster whose replicas are moving to other brokers.",
 			partitionsWith(metadata.PartitionState.Reassigning)),
 		gauge("cluster_brokers", "Registered brokers, with the fenced ones.",
 			func(s *snapshot) int { return len(s.image.Brokers()) }),
-		{isGauge, "cluster_broker_fenced", "1 if a registered broker is fenced, otherwise 0.", []string{"broker"},
+		whileCurrent(family{isGauge, "cluster_broker_fenced", "1 if a registered broker is fenced, otherwise 0.", []string{"broker"},
 			func(s *snapshot, out series) {
 				for _, b := range s.image.Brokers() {
 					out.add(oneIf(b.Fenced), number(b.ID))
 				}
-			}},
+			}}),
 		gauge("cluster_voters", "Controllers of the cluster.",
 			func(s *snapshot) int { return len(s.Controller.Voters()) }),
 		gauge("cluster_active_controller_id", "The node id of the active controller, or -1 if this node knows none.",

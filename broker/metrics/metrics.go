@@ -22,6 +22,7 @@ import (
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
+	"blumfeld/internal/verdict"
 	"blumfeld/logstore"
 )
 
@@ -48,6 +49,7 @@ type Broker struct {
 	Shares      *leader.Leader
 	ShareStates *router.Router
 	Others      *peer.Brokers
+	Facts       func(sees func(topic string) bool) verdict.Facts // what the broker knows without a request
 
 	EachPartition bool // false leaves out the series with the label `partition`
 	MaxGroups     int  // that get series of their own

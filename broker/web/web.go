@@ -3,7 +3,10 @@
 package web
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -19,6 +22,8 @@ import (
 type Options struct {
 	// Ready returns nil if the node can serve clients, otherwise the reason.
 	Ready func() error
+	// Readiness returns the same for programs: the body of /readyz?json. It can be nil.
+	Readiness func() any
 	// InSync returns nil if the replicas of a ready broker have caught up, otherwise the reason. It can be nil.
 	InSync func() error
 	// Metrics has the metrics of the node. AddHealth does not use it.
@@ -78,6 +83,14 @@ func NewHandler(o Options) http.Handler {
 	}), o)
 }
 
+// NewStartHandler returns the handler of a node that has not finished its start. It can check no login, so each page says only what /readyz does.
+func NewStartHandler(o Options) http.Handler {
+	return AddHealth(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Refresh", "2")
+		plain(w, http.StatusServiceUnavailable, fmt.Sprintln(cmp.Or(o.Ready(), errors.New("the node has just started"))))
+	}), o)
+}
+
 // AddHealth returns a handler that answers the health checks, and passes all other requests to h.
 func AddHealth(h http.Handler, o Options) http.Handler {
 	health := http.NewServeMux()
@@ -102,11 +115,15 @@ func handleHealth(mux *http.ServeMux, o Options) {
 		if err == nil && o.InSync != nil && r.URL.Query().Has("in-sync") {
 			err = o.InSync()
 		}
+		status, text := http.StatusOK, "ok"
 		if err != nil {
-			plain(w, http.StatusServiceUnavailable, fmt.Sprintln(err))
-			return
+			status, text = http.StatusServiceUnavailable, err.Error()
 		}
-		plain(w, http.StatusOK, "ok\n")
+		if o.Readiness != nil && r.URL.Query().Has("json") {
+			line, _ := json.Marshal(o.Readiness()) // it has only numbers and texts
+			text = string(line)
+		}
+		plain(w, status, text+"\n")
 	})
 }
 

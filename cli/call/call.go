@@ -83,7 +83,7 @@ func (c *Call) Run(run func(ctx context.Context, args []string) error) func(*cob
 	return func(cmd *cobra.Command, args []string) error {
 		defer c.Close()
 		if err := run(cmd.Context(), args); err != nil {
-			return c.Explain(err)
+			return c.addCause(cmd.Context(), c.Explain(err))
 		}
 		return nil
 	}

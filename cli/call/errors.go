@@ -77,10 +77,9 @@ func (c *Call) Explain(err error) *Error {
 	case errors.Is(err, kerr.GroupIDNotFound):
 		e.Code, e.Remedy = NotFound, "See blumfeld group list."
 	case network, errors.Is(err, io.EOF), errors.Is(err, context.DeadlineExceeded):
-		e.Code, e.Remedy = Unreachable, "Check that the address is a broker's listener. One with TLS or SASL needs --command-config with its security.protocol. "+
-			"If the broker is only slow, raise --timeout."
+		e.Code, e.Remedy = Unreachable, checkAddress
 	case kerr.IsRetriable(err):
-		e.Remedy = "Try again, or see blumfeld cluster status."
+		e.Remedy = tryAgain
 	}
 	return e
 }

@@ -19,8 +19,8 @@ const shownBrokers = 12
 type status struct {
 	Well        bool         `json:"well"`
 	ClusterID   string       `json:"cluster_id"`
-	Topics      int          `json:"topics"`
-	Partitions  int          `json:"partitions"`
+	Topics      int          `json:"topics"`     // -1: unknown
+	Partitions  int          `json:"partitions"` // -1: unknown
 	Brokers     []broker     `json:"brokers"`
 	Controllers []controller `json:"controllers"`
 	verdict.Verdict
@@ -31,7 +31,7 @@ type broker struct {
 	Address  string            `json:"address"`
 	Rack     string            `json:"rack"`
 	State    admin.BrokerState `json:"state"`
-	Leads    int               `json:"leads"`
+	Leads    int               `json:"leads"` // -1: unknown
 	Replicas int               `json:"replicas"`
 	Bytes    int64             `json:"bytes"`      // -1: unknown
 	Free     int64             `json:"free_bytes"` // in its fullest directory; -1: unknown
@@ -44,11 +44,11 @@ func statusCommand(c *call.Call) *cobra.Command {
 			"problem, and 3 if no broker answers.",
 		Example: "  blumfeld cluster status\n  until blumfeld cluster status >/dev/null; do sleep 1; done\n  blumfeld cluster status --json | jq .problems",
 		RunE: run(c, func(ctx context.Context, a *admin.Client, _ []string) error {
-			h, err := a.Health(ctx)
+			f, err := c.Survey(ctx, a, a.Health)
 			if err != nil {
 				return err
 			}
-			s := newStatus(verdict.Facts{Health: h}, time.Now())
+			s := newStatus(f, time.Now())
 			if err := c.Print(s, func() error { return s.print(c.Terminal) }); err != nil || s.Well {
 				return err
 			}
@@ -66,8 +66,14 @@ func newStatus(h verdict.Facts, now time.Time) status {
 	for _, t := range h.Topics {
 		s.Partitions += len(t.Partitions)
 	}
+	if len(h.Nodes) == 0 && h.Stale() {
+		s.Topics, s.Partitions = -1, -1
+	}
 	for _, n := range h.Nodes {
 		b := broker{ID: n.ID, Rack: n.Rack, State: n.State, Leads: n.Leads, Replicas: n.Replicas, Bytes: -1, Free: -1}
+		if h.Stale() {
+			b.Leads = -1
+		}
 		if n.Host != "" {
 			b.Address = n.Address()
 		}
@@ -91,6 +97,11 @@ func printFindings(t *terminal.Terminal, title string, all verdict.Findings) {
 }
 
 func (s status) print(t *terminal.Terminal) error {
+	if s.Topics < 0 {
+		t.Printf("Cluster unknown: no node that was asked has finished its start\n\n")
+		printFindings(t, "PROBLEM", s.Problems)
+		return nil
+	}
 	t.Printf("Cluster %s: %s, %s, %s\n", s.ClusterID,
 		terminal.Count(len(s.Brokers), "broker"), terminal.Count(s.Topics, "topic"), terminal.Count(s.Partitions, "partition"))
 	for i, v := range s.Controllers {
@@ -114,7 +125,7 @@ func (s status) print(t *terminal.Terminal) error {
 			hidden++
 			continue
 		}
-		table.Row(b.ID, b.Address, b.Rack, b.State, b.Leads, b.Replicas, size(b.Bytes), size(b.Free))
+		table.Row(b.ID, b.Address, b.Rack, b.State, terminal.Number(b.Leads), b.Replicas, size(b.Bytes), size(b.Free))
 	}
 	err := table.Flush()
 	if hidden > 0 {

@@ -9,6 +9,20 @@ groups:
         annotations:
           summary: "Prometheus cannot read the metrics of {{ $labels.instance }}."
           description: "Start the node. If it runs, check the password and the certificate of the scrape."
+      - alert: BlumfeldClusterDown # also if the nodes have new addresses, or are no targets any more
+        expr: group by (job) (last_over_time(blumfeld_node_info[1d])) unless on (job) blumfeld_node_info
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "No node of {{ $labels.job }} has metrics."
+          description: "Start the nodes. If they run, /readyz says what they wait for."
+      - alert: BlumfeldClusterUnwell
+        expr: max by (job, kind) (blumfeld_cluster_problems) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} has the problem {{ $labels.kind }}."
+          description: "blumfeld cluster status names what has it, and the remedy."
       - alert: BlumfeldNoActiveController
         expr: max by (job) (blumfeld_cluster_active_controller_id) < 0
         for: 1m

@@ -14,6 +14,28 @@ tests:
       - eval_time: 30m
         expr: 'sum without (alertname, alertstate, severity) (ALERTS{alertname="BlumfeldNodeDown",alertstate="firing"})'
         exp_samples: [{ labels: '{job="k",instance="a"}', value: 1 }]
+  - name: BlumfeldClusterDown
+    interval: 1m
+    input_series:
+      - { series: 'blumfeld_node_info{job="k",instance="a"}', values: 1 1 stale }
+      - { series: 'blumfeld_node_info{job="k",instance="b"}', values: 1x10 stale }
+      - { series: 'blumfeld_node_info{job="moved",instance="c"}', values: 1x5 stale }
+      - { series: 'blumfeld_node_info{job="moved",instance="d"}', values: _x7 1x60 }
+    promql_expr_test:
+      - { eval_time: 9m, expr: 'ALERTS{alertname="BlumfeldClusterDown",alertstate="firing"}' }
+      - eval_time: 30m
+        expr: 'sum without (alertname, alertstate, severity) (ALERTS{alertname="BlumfeldClusterDown",alertstate="firing"})'
+        exp_samples: [{ labels: '{job="k"}', value: 1 }]
+  - name: BlumfeldClusterUnwell
+    interval: 1m
+    input_series:
+      - { series: 'blumfeld_cluster_problems{job="k",instance="a",kind="registry_read_only"}', values: 1x20 }
+      - { series: 'blumfeld_cluster_problems{job="k",instance="a",kind="under_replicated"}', values: 7x5 stale }
+    promql_expr_test:
+      - { eval_time: 9m, expr: 'ALERTS{alertname="BlumfeldClusterUnwell",alertstate="firing"}' }
+      - eval_time: 12m
+        expr: 'sum without (alertname, alertstate, severity) (ALERTS{alertname="BlumfeldClusterUnwell",alertstate="firing"})'
+        exp_samples: [{ labels: '{job="k",kind="registry_read_only"}', value: 1 }]
   - name: BlumfeldNoActiveController
     interval: 1m
     input_series:

@@ -28,6 +28,7 @@ type Op string
 const (
 	ReadSchemas  Op = "schemas.read"  // a page of _schemas from its leader
 	WriteSchemas Op = "schemas.write" // an HTTP request for the leader of _schemas
+	ReportHealth Op = "health.report" // what a broker knows about itself
 )
 
 // maxCall bounds what a server decodes and copies.

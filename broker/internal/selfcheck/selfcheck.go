@@ -1,0 +1,131 @@
+// Package selfcheck owns what a broker adds to the verdict on health, from its own memory and only when it is asked. It must not know who asks,
+// or connections to other nodes.
+package selfcheck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/admin"
+	"blumfeld/broker/config"
+	"blumfeld/broker/replica"
+	"blumfeld/controller"
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/private"
+	"blumfeld/internal/verdict"
+	"blumfeld/security/acl"
+)
+
+// Sees reports whether the one who asks may know a topic.
+type Sees = func(topic string) bool
+
+// Broker has the parts that are checked.
+type Broker struct {
+	Controller *controller.Controller
+	Set        *replica.Set
+	Readiness  func() verdict.Readiness
+	Values     func(*metadata.Image) config.Values
+	// Checks add the findings of further parts. They must not wait for a disk or the network.
+	Checks []func(*verdict.Verdict, Sees)
+}
+
+// Serve is the handler of private.ReportHealth.
+func (b *Broker) Serve(_ context.Context, _ private.Call, rights private.Rights) (any, []byte, error) {
+	return b.report(func(topic string) bool { return rights.May(acl.Describe, acl.Topic(topic)) }), nil, nil
+}
+
+func (b *Broker) report(sees Sees) verdict.Report {
+	image := b.Controller.Image()
+	r := verdict.Report{Readiness: b.Readiness(), ClusterID: image.ClusterID(), Controller: b.Controller.Leader(), Joined: image.Joined()}
+	digest := fnv.New64a()
+	var failed []string
+	for t := range image.Topics() {
+		if !sees(t.Name) {
+			continue
+		}
+		digest.Write(t.ID[:])
+		for i, p := range t.Partitions {
+			fmt.Fprintln(digest, p.Leader, p.LeaderEpoch, p.PartitionEpoch) // each change of the replicas raises the last
+			if p.Leader == r.Node {
+				if _, err := b.Set.Get(t.Name, int32(i)); errors.Is(err, kerr.KafkaStorageError) {
+					failed = append(failed, fmt.Sprintf("%s-%d", t.Name, i))
+				}
+			} else if p.Leader == metadata.NoLeader && slices.Contains(p.Replicas, r.Node) {
+				r.Leaderless = append(r.Leaderless, verdict.Leaderless{
+					Place: admin.Place{Topic: t.Name, Partition: int32(i)},
+					Lost:  slices.Contains(p.Awaited, r.Node), Empty: slices.Contains(p.BeganEmpty, r.Node), Electing: electing(p, r.Node),
+				})
+			}
+		}
+	}
+	r.Digest = digest.Sum64()
+	r.Problems.Add("log_offline", fmt.Sprintf("broker %d leads, but cannot use the log", r.Node), failed,
+		"See the broker's log, repair the files, and restart the broker.", verdict.Repair(r.Node), verdict.Restart(r.Node))
+	for _, check := range b.Checks {
+		check(&r.Verdict, sees)
+	}
+	return r
+}
+
+// electing reports whether a replica is complete, or takes part in the choice of the longest log.
+func electing(p metadata.PartitionState, id int32) bool {
+	if complete := slices.Concat(p.ISR, p.ELR); len(complete) > 0 {
+		return slices.Contains(complete, id)
+	}
+	unreadable := slices.ContainsFunc(p.Offers, func(o metadata.Offer) bool { return o.Replica == id && o.End < 0 })
+	return slices.Contains(p.Crashed, id) && len(p.Awaited) == 0 && !unreadable
+}
+
+// Facts describes the cluster as this broker's metadata has it. It has no directories or transactions, and no voter is missing.
+func (b *Broker) Facts(sees Sees) verdict.Facts {
+	image, r := b.Controller.Image(), b.report(sees)
+	h := &admin.Health{
+		Layout: &admin.Layout{ClusterID: r.ClusterID}, Quorum: &admin.Quorum{Leader: r.Controller}, Draining: image.Draining(), MinISR: make(map[string]int),
+	}
+	for _, v := range b.Controller.Voters() {
+		h.Quorum.Voters = append(h.Quorum.Voters, admin.Voter{ID: v.NodeID})
+	}
+	for _, known := range image.Brokers() {
+		n := &admin.Node{Broker: admin.Broker{ID: known.ID}, State: admin.Up}
+		if known.Fenced {
+			n.State = admin.Down
+		}
+		if known.Awaited() {
+			n.Port = -1
+		}
+		h.Nodes = append(h.Nodes, n)
+	}
+	values := b.Values(image)
+	for t := range image.Topics() {
+		if sees(t.Name) {
+			h.MinISR[t.Name] = config.TopicMinInSyncReplicas.Of(values, t.Configs)
+			addTopic(h, t)
+		}
+	}
+	f := verdict.Facts{Health: h, Reports: map[int32]verdict.Report{r.Node: r}, Unready: make(map[int32]verdict.Readiness)}
+	if r.Reason != "" {
+		f.Unready[r.Node] = r.Readiness
+	}
+	return f
+}
+
+func addTopic(h *admin.Health, t *metadata.Topic) {
+	topic := &admin.Topic{Name: t.Name}
+	for i, state := range t.Partitions {
+		p := &admin.Partition{Topic: t.Name, ID: int32(i), Leader: state.Leader, Replicas: state.Replicas, ISR: state.ISR}
+		topic.Partitions = append(topic.Partitions, p)
+		if state.Reassigning() {
+			without := func(ids []int32) []int32 {
+				return slices.DeleteFunc(slices.Clone(state.Replicas), func(id int32) bool { return slices.Contains(ids, id) })
+			}
+			h.Moves = append(h.Moves, admin.Move{Place: p.Place(), From: without(state.Adding), To: without(state.Removing)})
+			h.Automatic = h.Automatic || state.Automatic
+		}
+	}
+	h.Topics = append(h.Topics, topic)
+}

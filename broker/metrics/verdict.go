@@ -1,0 +1,53 @@
+package metrics
+
+import (
+	"time"
+
+	"blumfeld/admin"
+	"blumfeld/internal/verdict"
+)
+
+// judge returns the verdict on what a scrape knows anyway. Each broker adds its own disks, and the active controller the voters.
+func (s *snapshot) judge() verdict.Verdict {
+	f := s.Facts(func(string) bool { return true })
+	for i, known := range f.Quorum.Voters {
+		for _, v := range s.quorum.Voters {
+			if v.NodeID == known.ID {
+				f.Quorum.Voters[i].Missing = v.LogEnd < 0
+			}
+		}
+	}
+	for _, d := range s.Dirs {
+		dir := admin.Dir{Broker: s.NodeID, Path: d.Path(), Err: d.Offline(), Total: -1, Free: -1}
+		if space, err := d.Space(); err == nil && space.Known() {
+			dir.Total, dir.Free = space.Total, space.Available
+		}
+		f.Dirs = append(f.Dirs, dir)
+	}
+	return verdict.Judge(f, time.Time{}) // only transactions need the time
+}
+
+func problems(s *snapshot, out series) {
+	if s.Broker == nil || s.Facts == nil {
+		return
+	}
+	counts := make(map[string]int64)
+	for _, p := range s.judge().Problems {
+		counts[p.Kind] += int64(len(p.Subjects))
+	}
+	for kind, n := range counts {
+		out.add(n, kind)
+	}
+}
+
+// whileCurrent leaves a metric out while nobody keeps this node's metadata true, because an old 0 would look like health.
+func whileCurrent(f family) family {
+	read := f.read
+	f.help += " Missing while this node knows no active controller."
+	f.read = func(s *snapshot, out series) {
+		if s.active >= 0 {
+			read(s, out)
+		}
+	}
+	return f
+}

@@ -1,0 +1,29 @@
+package registry
+
+import (
+	"blumfeld/broker/config"
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/verdict"
+)
+
+// AddFindings adds to a verdict why the registry takes no schemas.
+func (s *Service) AddFindings(v *verdict.Verdict, _ func(topic string) bool) {
+	image := s.o.Controller.Image()
+	refusal := notWritable(s.o.Values, image)
+	if refusal == "" || !config.SchemaRegistryEnable.Of(s.o.Values) {
+		return
+	}
+	const kind, text = "registry_read_only", "the schema registry takes no schemas"
+	subjects, off := []string{metadata.SchemasTopic}, " If you use another registry, set "+config.SchemaRegistryEnable.Name()+"=false."
+	switch t, ok := image.Topic(metadata.SchemasTopic); {
+	case !ok || image.Format() < metadata.Format4: // a rolling update waits for a good status before each node
+		v.Notes.Add(kind, text, subjects, refusal, verdict.Wait())
+	case len(t.Partitions) > 1:
+		v.Problems.Add(kind, text, subjects, refusal+off)
+	case config.TopicSchemaRegistryOwner.Of(s.o.Values, t.Configs) != "": // a mirror is meant to be read-only
+		v.Notes.Add(kind, text, subjects, refusal)
+	default:
+		v.Problems.Add(kind, text, subjects, "The topic is not marked as its own."+off+" Otherwise make sure that nothing else writes to it.",
+			verdict.Run("schema", "adopt", "--yes"))
+	}
+}

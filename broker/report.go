@@ -1,0 +1,88 @@
+package broker
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"time"
+
+	"blumfeld/broker/api"
+	"blumfeld/broker/internal/selfcheck"
+	"blumfeld/broker/registry"
+	"blumfeld/broker/server"
+	"blumfeld/broker/settings"
+	"blumfeld/broker/web"
+	"blumfeld/internal/background"
+	"blumfeld/internal/backoff"
+	"blumfeld/internal/private"
+	"blumfeld/internal/verdict"
+)
+
+// addReport lets the broker tell its part of the verdict on health.
+func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
+	n.self = &selfcheck.Broker{
+		Controller: n.controller, Set: deps.Partitions, Readiness: n.readiness,
+		Values: settings.NewLive(n.Values, n.controller.Image).At,
+		Checks: []func(*verdict.Verdict, selfcheck.Sees){schemas.AddFindings},
+	}
+	deps.Operations[private.ReportHealth] = n.self.Serve
+}
+
+// readiness says whether this node can serve clients. A missing majority is never the cause by itself, but it is why a cause does not end.
+func (n *node) readiness() verdict.Readiness {
+	r := verdict.Readiness{Node: settings.NodeID(n.Values), Starting: n.ready.started.Load() == nil}
+	err := n.ready.check()
+	if err == nil {
+		return r
+	}
+	switch c := n.following.Load(); {
+	case c != nil && c.Leader() >= 0:
+	case c != nil:
+		for _, v := range c.Voters() {
+			r.Voters = append(r.Voters, v.NodeID)
+		}
+	case n.keyring != nil && n.keyring.Joined():
+		r.Voters = n.keyring.Roster().Voters
+	default:
+		for _, v := range n.Values.Voters() {
+			r.Voters = append(r.Voters, v.NodeID)
+		}
+	}
+	if r.Reason = err.Error(); len(r.Voters) > 0 {
+		r.Reason += fmt.Sprint("; it waits for a majority of the controllers ", r.Voters)
+	}
+	return r
+}
+
+// checkReady answers /readyz.
+func (n *node) checkReady() error {
+	if r := n.readiness(); r.Reason != "" {
+		return errors.New(r.Reason)
+	}
+	return nil
+}
+
+// lobbyDelay is longer than a usual start waits for the metadata, so such a start needs no lobby.
+const lobbyDelay = time.Second
+
+// explainWait makes the ports for clients say why the start takes long, unless `stop` is called soon.
+func (n *node) explainWait() (stop func()) {
+	if n.cluster.Alone() {
+		return func() {}
+	}
+	n.lobby = server.NewLobby(web.NewStartHandler(web.Options{Ready: n.checkReady, Readiness: func() any { return n.readiness() }}), n.Logger)
+	n.parts.push(n.lobby.Close)
+	return background.Go(func(ctx context.Context) {
+		if !backoff.Sleep(ctx, lobbyDelay) {
+			return
+		}
+		for _, l := range n.listeners {
+			var secure func() *tls.Config
+			if source := n.certificates.Sources[l.Name]; source != nil {
+				secure = source.Server
+			}
+			n.lobby.Open(l, secure)
+		}
+	})
+}

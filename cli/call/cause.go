@@ -1,0 +1,98 @@
+package call
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"blumfeld/admin"
+	"blumfeld/internal/background"
+	"blumfeld/internal/backoff"
+	"blumfeld/internal/verdict"
+	"blumfeld/internal/verdict/survey"
+)
+
+// causeTime is how long a failed command looks for the cause. It is enough for a cluster with a broker that hangs.
+const causeTime = 4 * time.Second
+
+// silence is how long the brokers may take before a command asks them over HTTP whether they wait for a majority.
+const silence = 2500 * time.Millisecond
+
+// The remedies that only guess.
+const (
+	checkAddress = "Check that the address is a broker's listener. One with TLS or SASL needs --command-config with its security.protocol. " +
+		"If the broker is only slow, raise --timeout."
+	tryAgain  = "Try again, or see blumfeld cluster status."
+	seeStatus = "See blumfeld cluster status."
+)
+
+// addCause replaces the guess in the remedy of an error by the verdict, if the state of the cluster can be the cause.
+func (c *Call) addCause(ctx context.Context, e *Error) *Error {
+	if ctx.Err() != nil || e.Code != Failed && e.Code != Unreachable || e.Remedy != checkAddress && e.Remedy != tryAgain && e.Remedy != seeStatus {
+		return e
+	}
+	ctx, cancel := context.WithTimeout(ctx, causeTime)
+	defer cancel()
+	f, known := c.glance(ctx)
+	if !known {
+		return e
+	}
+	var causes []string
+	for _, p := range verdict.Judge(f, time.Now()).Problems {
+		if p.Kind != "unchecked" { // the user may lack the rights
+			causes = append(causes, "  "+p.String()+"\n")
+		}
+	}
+	if len(causes) > 0 {
+		e.Remedy = fmt.Sprintf("The cluster is not well:\n%sSee blumfeld cluster status.", strings.Join(causes, ""))
+	} else if e.Remedy == checkAddress {
+		e.Remedy = "The cluster answers. Try again, raise --timeout, or see blumfeld cluster status."
+	}
+	return e
+}
+
+func (c *Call) glance(ctx context.Context) (_ verdict.Facts, known bool) {
+	client, err := c.Client()
+	if err != nil {
+		return verdict.Facts{}, false
+	}
+	a := admin.New(client)
+	f, err := c.Survey(ctx, a, a.QuickHealth)
+	return f, err == nil
+}
+
+// Survey returns the facts for a verdict. If `read` gets no answer because the nodes wait for a majority in their start, that is the fact.
+func (c *Call) Survey(ctx context.Context, a *admin.Client, read func(context.Context) (*admin.Health, error)) (verdict.Facts, error) {
+	seeds, err := c.Seeds()
+	if err != nil {
+		return verdict.Facts{}, err
+	}
+	reading, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var waiting *verdict.Facts
+	stop := background.Go(func(ctx context.Context) {
+		if !backoff.Sleep(ctx, silence) {
+			return
+		}
+		if f, ok := survey.Waiting(ctx, c.Dial, seeds); ok {
+			waiting = &f
+			cancel()
+		}
+	})
+	h, err := read(reading)
+	if stop(); err == nil {
+		return survey.Complete(ctx, a, h, c.Dial), nil
+	}
+	if waiting == nil && errors.Is(err, os.ErrDeadlineExceeded) { // --timeout can be shorter than `silence`
+		if f, ok := survey.Waiting(ctx, c.Dial, seeds); ok {
+			waiting = &f
+		}
+	}
+	if waiting != nil {
+		return *waiting, nil
+	}
+	return verdict.Facts{}, err
+}
