@@ -31,13 +31,17 @@ func (c *Commit) Lag() int64 {
 	return max(c.End-c.Offset, 0)
 }
 
-// Lag returns the sum of the lags of all partitions. It is -1 if the lag is unknown for all of them.
+// Lag returns the sum of the lags of all partitions. It is -1 if the lag is unknown for all of them, or if it would be 0 although
+// the end of a partition is unknown.
 func (g *Group) Lag() int64 {
 	sum := int64(-1)
 	for _, c := range g.Commits {
 		if lag := c.Lag(); lag >= 0 {
 			sum = max(sum, 0) + lag
 		}
+	}
+	if sum == 0 && slices.ContainsFunc(g.Commits, func(c *Commit) bool { return !c.ofShareGroup && c.Offset >= 0 && c.End < 0 }) {
+		return -1
 	}
 	return sum
 }

@@ -60,7 +60,7 @@ func (a *Admin) warn() {
 
 // Blame gives an error that comes from gaps their exit code and their remedy.
 func (a *Admin) Blame(err error) *Error {
-	e := &Error{Code: Failed, Err: err, Remedy: seeStatus}
+	e := &Error{Code: Failed, Err: err, Remedy: "See blumfeld cluster status."}
 	for _, gap := range a.Gaps() {
 		switch cause := a.call.Explain(gap); cause.Code {
 		case Unreachable:

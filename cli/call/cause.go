@@ -25,13 +25,12 @@ const silence = 2500 * time.Millisecond
 const (
 	checkAddress = "Check that the address is a broker's listener. One with TLS or SASL needs --command-config with its security.protocol. " +
 		"If the broker is only slow, raise --timeout."
-	tryAgain  = "Try again, or see blumfeld cluster status."
-	seeStatus = "See blumfeld cluster status."
+	tryAgain = "Try again, or see blumfeld cluster status."
 )
 
 // addCause replaces the guess in the remedy of an error by the verdict, if the state of the cluster can be the cause.
 func (c *Call) addCause(ctx context.Context, e *Error) *Error {
-	if ctx.Err() != nil || e.Code != Failed && e.Code != Unreachable || e.Remedy != checkAddress && e.Remedy != tryAgain && e.Remedy != seeStatus {
+	if ctx.Err() != nil || e.Remedy != checkAddress && e.Remedy != tryAgain {
 		return e
 	}
 	ctx, cancel := context.WithTimeout(ctx, causeTime)
@@ -43,11 +42,11 @@ func (c *Call) addCause(ctx context.Context, e *Error) *Error {
 	var causes []string
 	for _, p := range verdict.Judge(f, time.Now()).Problems {
 		if p.Kind != "unchecked" { // the user may lack the rights
-			causes = append(causes, "  "+p.String()+"\n")
+			causes = append(causes, p.String())
 		}
 	}
 	if len(causes) > 0 {
-		e.Remedy = fmt.Sprintf("The cluster is not well:\n%sSee blumfeld cluster status.", strings.Join(causes, ""))
+		e.Remedy = fmt.Sprintf("The cluster is not well (%s). See blumfeld cluster status.", strings.Join(causes, "; "))
 	} else if e.Remedy == checkAddress {
 		e.Remedy = "The cluster answers. Try again, raise --timeout, or see blumfeld cluster status."
 	}

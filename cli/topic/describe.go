@@ -2,12 +2,14 @@ package topic
 
 import (
 	"context"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"blumfeld/admin"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/verdict"
 )
 
 type description struct {
@@ -63,11 +65,25 @@ func describeCommand(c *call.Call) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if len(a.Gaps()) > 0 && stale(ctx, a.Client) {
+				c.Notef("warning: there is no active controller, so it is unknown which replicas are in sync\n")
+				for i := range d.Partitions {
+					d.Partitions[i].ISR = nil
+				}
+			}
 			return a.Print(d, func() error { return d.print(c.Terminal) })
 		}),
 	}
 	cmd.Flags().BoolVar(&allConfigs, "all-configs", false, "also show the keys that the topic takes from the broker")
 	return cmd
+}
+
+// stale reports whether nobody takes dead brokers out of the ISRs.
+func stale(ctx context.Context, a *admin.Client) bool {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // Kafka holds the request while there is no active controller
+	defer cancel()
+	q, err := a.Quorum(ctx)
+	return err == nil && verdict.Facts{Health: &admin.Health{Quorum: q}}.Stale()
 }
 
 // describe leaves a sum unknown if one of its parts is.

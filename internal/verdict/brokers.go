@@ -95,7 +95,13 @@ func (j *judge) giveUp(dead []int32) (advice string, commands []Command) {
 	}
 	args := []string{"cluster", "move", "--off", commas(dead), "--replicas", fmt.Sprint(left), "--yes"}
 	if len(j.Moves) > 0 { // a partition has only one move at a time
-		args, wide = []string{"cluster", "move", "--cancel", "--yes"}, nil
+		stuck := slices.DeleteFunc(slices.Clone(j.Moves), func(m admin.Move) bool {
+			return !slices.ContainsFunc(dead, func(id int32) bool { return slices.Contains(m.To, id) && !slices.Contains(m.From, id) })
+		})
+		if len(stuck) == 0 {
+			return advice, append(commands, Wait())
+		}
+		args, wide = []string{"cluster", "move", "--cancel", "--yes"}, admin.MovedTopics(stuck)
 	} else if len(wide) == len(j.Topics) {
 		wide = nil
 	}

@@ -1,0 +1,69 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"blumfeld/admin"
+)
+
+// In each case, node 3 of a joined cluster is down, and orders-0 is on the brokers 1 and 3.
+func TestAdvice(t *testing.T) {
+	type f = *Facts
+	type p = *admin.Partition
+	report := func(f f, change func(*Report)) {
+		r := f.Reports[1]
+		change(&r)
+		f.Reports[1] = r
+	}
+	leaderless := func(f f, p p, l Leaderless) {
+		p.Leader, p.ISR, l.Place = -1, nil, p.Place()
+		report(f, func(r *Report) { r.Leaderless = []Leaderless{l} })
+	}
+	for name, tt := range map[string]struct {
+		change func(f, p)
+		want   string // besides start and wait
+	}{
+		"room":            {func(f f, p p) {}, "cluster drain 3 --yes"},
+		"too few brokers": {func(f f, p p) { p.Replicas = []int32{1, 2, 3} }, "cluster move --off 3 --replicas 2 --yes"},
+		"Kafka":           {func(f f, p p) { f.Kafka, f.Reports = true, nil }, "cluster move --off 3 --yes; cluster controllers remove 3 --yes"},
+		"unknown quorum":  {func(f f, p p) { f.Quorum = nil }, ""},
+		"it runs":         {func(f f, p p) { f.Unready = map[int32]Readiness{3: {Reason: "fenced"}} }, "repair 3"},
+		"no majority": {func(f f, p p) {
+			f.Nodes[1].State, f.Quorum.Voters[1].Missing, f.Quorum.Leader, f.Reports = admin.Down, true, -1, nil
+		}, "recover-quorum 1"},
+		"cut off":         {func(f f, p p) { f.Quorum.Leader = -1; report(f, func(r *Report) { r.Controller = -1 }) }, "repair 1"},
+		"another cluster": {func(f f, p p) { report(f, func(r *Report) { r.ClusterID = "x" }) }, "cluster drain 3 --yes; restart 1"},
+		"other metadata":  {func(f f, p p) { f.Differing = []int32{1} }, "cluster drain 3 --yes; restart 1; repair 1"},
+		"out of sync":     {func(f f, p p) { leaderless(f, p, Leaderless{}) }, "cluster elect --unclean -p 0 --yes orders"},
+		"awaited":         {func(f f, p p) { leaderless(f, p, Leaderless{}); f.Nodes[2].Port = -1 }, "cluster unregister 3 --yes"},
+		"all crashed":     {func(f f, p p) { leaderless(f, p, Leaderless{Electing: true}) }, "cluster unregister 3 --yes"},
+		"empty":           {func(f f, p p) { leaderless(f, p, Leaderless{Empty: true}) }, "cluster unregister 3 --yes"},
+		"just elected":    {func(f f, p p) { p.Leader = -1 }, ""},
+	} {
+		h, partition := healthy()
+		h.Nodes[2].State, h.Nodes[2].Replicas, h.Quorum.Voters[2].Missing, h.Quorum.Leader, h.Dirs = admin.Down, 1, true, 2, h.Dirs[:2]
+		partition.Replicas, partition.ISR = []int32{1, 3}, []int32{1}
+		facts := Facts{Health: h, Reports: make(map[int32]Report)}
+		for id := int32(1); id <= 2; id++ {
+			facts.Reports[id] = Report{Readiness: Readiness{Node: id}, Controller: 2, Joined: true}
+		}
+		tt.change(&facts, partition)
+		var steps []string
+		for _, problem := range Judge(facts, time.Time{}).Problems {
+			for _, c := range problem.Commands {
+				if len(c.Args) > 0 {
+					steps = append(steps, strings.Join(c.Args, " "))
+				} else if c.Action != "start" && c.Action != "wait" {
+					steps = append(steps, fmt.Sprint(c.Action, " ", c.Node))
+				}
+			}
+		}
+		if got := strings.Join(slices.Compact(steps), "; "); got != tt.want {
+			t.Errorf("%s: the advice is %q, want %q", name, got, tt.want)
+		}
+	}
+}
