@@ -48,7 +48,7 @@ func Enter(ctx context.Context, c Config) error {
 	if _, joined, err := c.folder().NodeID(); joined || err != nil || len(o.Addresses) == 0 {
 		return err
 	}
-	if c.Values.Voters() != nil || c.Values.UnnamedControllers() != nil {
+	if c.Values.ListsControllers() {
 		return errors.New("--join contradicts the properties, which describe a cluster with controller.quorum.voters or controller.quorum.bootstrap.servers")
 	}
 	if err := logdirs.CheckNotKafka(c.Values); err != nil {
@@ -175,7 +175,7 @@ func (c Config) identified() (Config, error) {
 	switch {
 	case !joined:
 		return c, err
-	case c.Values.Voters() != nil || c.Values.UnnamedControllers() != nil:
+	case c.Values.ListsControllers():
 		return c, fmt.Errorf("%s belongs to a cluster whose nodes have come with --join: remove the list of controllers from the properties", c.Values.MetadataDir())
 	case c.Join.OwnID && id != settings.NodeID(c.Values):
 		return c, c.errOtherID(id)
@@ -187,7 +187,7 @@ func (c Config) identified() (Config, error) {
 // Token prints a token with which nodes can join the cluster of the running node that has this configuration.
 func Token(ctx context.Context, c Config, out io.Writer) error {
 	c = c.complete()
-	if c.Values.Voters() != nil || c.Values.UnnamedControllers() != nil {
+	if c.Values.ListsControllers() {
 		return errors.New("no node can --join a cluster that is described by controller.quorum.voters or controller.quorum.bootstrap.servers")
 	}
 	token, err := join.AskToken(ctx, c.Network, c.Values.MetadataDir())

@@ -148,7 +148,7 @@ func (n *node) listen(ctx context.Context) (err error) {
 	if err := n.bindRegistry(); err != nil {
 		return err
 	}
-	if n.Values.Voters() == nil {
+	if !n.Values.ListsControllers() {
 		if o.Join, err = n.joinOptions(); err != nil {
 			return err
 		}

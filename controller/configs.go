@@ -226,7 +226,7 @@ func (c *Controller) checkResourceExists(img *metadata.Image, r metadata.ConfigR
 			return nil
 		}
 		id, _ := strconv.Atoi(r.Name)
-		alone := c.cluster.Load() == nil && id == int(c.opts.NodeID) // an import configures it before its first start
+		alone := c.onlyWriter() && id == int(c.opts.NodeID) // an import configures it before its first start
 		if _, ok := img.Broker(int32(id)); !ok && !alone {
 			return refuse(kerr.BrokerIDNotRegistered, "No node with id %d found.", id)
 		}

@@ -143,7 +143,7 @@ func (c *Controller) Start(ctx context.Context) error {
 			return err
 		}
 	}
-	if c.cluster.Load() == nil { // without a cluster, Lead never runs, so Start must sweep
+	if c.onlyWriter() { // without a cluster, Lead never runs, so Start must sweep
 		if err := c.sweep(ctx, r); err != nil {
 			return err
 		}

@@ -124,7 +124,7 @@ func (c *Controller) planFormat(img *metadata.Image) ([]store.Cond, []store.Op, 
 
 // raiseFormatAlone raises the level of a node without a cluster. No other node reads its data.
 func (c *Controller) raiseFormatAlone(ctx context.Context, img *metadata.Image) (wrote bool, err error) {
-	if c.cluster.Load() != nil || img.Format() >= metadata.NewestFormat {
+	if !c.onlyWriter() || img.Format() >= metadata.NewestFormat {
 		return false, nil
 	}
 	cond, op := img.SetFormat(metadata.NewestFormat)

@@ -61,7 +61,7 @@ func (c *Controller) planReassignment(img *metadata.Image, r Reassignment, facto
 		if slices.Equal(r.Replicas, p.Replicas) && !p.Reassigning() {
 			return nil, nil
 		}
-		if c.cluster.Load() == nil {
+		if c.onlyWriter() {
 			return nil, refuse(kerr.InvalidReplicaAssignment, "Replicas cannot be moved: this broker is not part of a cluster.")
 		}
 		next = newReassignment(p.Replicas, r.Replicas)

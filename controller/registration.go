@@ -132,7 +132,7 @@ func (c *Controller) planRegistration(img *metadata.Image, b metadata.Broker) ([
 	old, exists := img.Broker(b.ID)
 	b = storable(img, b)
 	b.Epoch = 0 // 0 means: the epoch is the revision of this write
-	b.Alone = c.cluster.Load() == nil
+	b.Alone = c.onlyWriter()
 	if exists && old.Incarnation == b.Incarnation {
 		b.Epoch = old.Epoch
 	} else if exists && c.opts.SessionAlive != nil && c.opts.SessionAlive(old) {
@@ -202,7 +202,7 @@ func (c *Controller) checkUnregistration(img *metadata.Image, id int32) error {
 	switch {
 	case !ok:
 		return refuse(kerr.BrokerIDNotRegistered, "Broker ID %d is not currently registered", id)
-	case id == c.opts.NodeID || c.opts.SessionAlive != nil && c.opts.SessionAlive(b) || c.cluster.Load() != nil && !b.Fenced:
+	case id == c.opts.NodeID || c.opts.SessionAlive != nil && c.opts.SessionAlive(b) || !c.onlyWriter() && !b.Fenced:
 		return refuse(kerr.InvalidRequest, "Broker %d is running: stop it before it is unregistered.", id)
 	case c.votesInJoined(img, id):
 		return refuse(kerr.InvalidRequest, "Broker %d is a voter: drain it, so that another broker takes its vote.", id)

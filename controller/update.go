@@ -16,7 +16,7 @@ import (
 // An error of `decide` ends the update. But in a cluster the reason for the error can be an old Image. So in a cluster, update
 // returns the error only if the Image shows all changes that were committed before the call of update.
 func (c *Controller) update(ctx context.Context, decide func(*metadata.Image) ([]store.Cond, []store.Op, error)) (int64, error) {
-	recent := c.cluster.Load() == nil
+	recent := c.onlyWriter()
 	for {
 		img := c.Image()
 		conds, ops, err := decide(img)
@@ -138,7 +138,7 @@ func (c *Controller) updateOrValidate(ctx context.Context, validateOnly bool, n 
 // updateForClient is updateEach for a request of a client. With an old Image, `decide` could refuse an item although the item is
 // valid. So in a cluster, updateForClient first waits until the Image shows all changes that were committed before the call.
 func (c *Controller) updateForClient(ctx context.Context, n int, decide func(img *metadata.Image, i int) *change, failed func(i int, err error)) int64 {
-	if c.cluster.Load() != nil {
+	if !c.onlyWriter() {
 		if _, err := c.Sync(ctx); err != nil {
 			for i := range n {
 				failed(i, err)

@@ -20,7 +20,7 @@ var noDirectory [16]byte
 func (c *Controller) Voters() []metadata.Voter { return c.votersOf(c.Image()) }
 
 func (c *Controller) votersOf(img *metadata.Image) []metadata.Voter {
-	if c.cluster.Load() == nil {
+	if c.onlyWriter() {
 		return []metadata.Voter{{NodeID: c.opts.NodeID}}
 	}
 	if voters, rev := img.Voters(); rev != 0 {

@@ -38,7 +38,7 @@ type VoterChanges interface {
 func addRaftVoter(ctx context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.AddRaftVoterRequest)
 	out := in.ResponseKind().(*kmsg.AddRaftVoterResponse)
-	if d.AskController != nil && d.Alone == nil {
+	if d.forwardsVoterChanges() {
 		ctx, cancel := context.WithTimeout(ctx, time.Duration(in.TimeoutMillis)*time.Millisecond)
 		defer cancel()
 		forwarded, err := forward[*kmsg.AddRaftVoterResponse](ctx, d, in)

@@ -18,7 +18,7 @@ func removeRaftVoter(ctx context.Context, d *Deps, r *Request) Reply {
 	out := in.ResponseKind().(*kmsg.RemoveRaftVoterResponse)
 	ctx, cancel := context.WithTimeout(ctx, removeVoterTimeout)
 	defer cancel()
-	if d.AskController != nil && d.Alone == nil {
+	if d.forwardsVoterChanges() {
 		forwarded, err := forward[*kmsg.RemoveRaftVoterResponse](ctx, d, in)
 		if err == nil {
 			return answer(forwarded)

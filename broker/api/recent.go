@@ -16,12 +16,6 @@ const recentTimeout = 750 * time.Millisecond
 // controllers, the change could take forever, and later requests of the connection would wait too.
 const controllerTimeout = 5 * time.Second
 
-// alone reports whether there is no other node.
-func (d *Deps) alone() bool { return d.Recent == nil || d.Alone != nil && d.Alone() }
-
-// joined reports whether the nodes of the cluster know each other by their certificates.
-func (d *Deps) joined() bool { return d.Alone != nil && !d.Alone() }
-
 // awaitRecent waits until Partitions.Image shows all changes that were committed before the call. A broker that is cut off from the
 // controllers has old metadata, but does not notice this. So a broker calls awaitRecent before it names a coordinator, and before
 // it reports a topic as unknown. A single broker always has recent metadata.

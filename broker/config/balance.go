@@ -50,7 +50,7 @@ func (v Values) AsJoined(factor string) Values {
 			static[key] = factor
 		}
 	}
-	v.static = static
+	v.static, v.joined = static, true
 	return v
 }
 

@@ -17,7 +17,7 @@ type NodeListener struct {
 // NodeListeners returns the listener between brokers and that of the controllers. The first has no name on a node that is only a controller.
 // On a single node, neither has one.
 func (v Values) NodeListeners(ls Listeners) (brokers, controllers NodeListener) {
-	if v.Voters() == nil && v.UnnamedControllers() == nil {
+	if !v.ListsControllers() {
 		return brokers, controllers
 	}
 	protocols, _ := v.protocolMap() // Listeners has checked it

@@ -28,6 +28,7 @@ type Synonym struct {
 // DescribeBroker returns the keys of this broker in alphabetical order. The argument is the list of the wanted keys.
 // An empty list means all keys.
 func (v Values) DescribeBroker(only []string) []Entry {
+	v = v.inEffect()
 	keys := shown(BrokerDefs(), nil)
 	for _, l := range v.layers() {
 		for key := range l.values {

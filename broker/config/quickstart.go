@@ -39,7 +39,8 @@ func alone() []setting {
 	}
 }
 
-// clustered returns the settings that a node in a cluster has in addition to quickStart.
+// clustered returns the settings that a node in a cluster has in addition to quickStart. A single node has them too, because its parts keep
+// their settings when another node joins it. So they must have no effect before that.
 func clustered() []setting {
 	return []setting{
 		{"broker.session.timeout.ms", "1500", "A broker that hangs delays writes for this time. Kafka's default is 9 s."},

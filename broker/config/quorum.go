@@ -1,7 +1,6 @@
 package config
 
 import (
-	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -104,7 +103,7 @@ func (v Values) checkController(ls Listeners) error {
 			"controller.listener.names must not contain a value appearing in the 'listeners' configuration when running KRaft with just the broker role")
 	}
 	switch {
-	case v.Voters() == nil && v.UnnamedControllers() == nil:
+	case !v.ListsControllers():
 		return nil
 	case !v.HasRole("broker") && len(ls.Bound) > 0:
 		return requirement("The listeners config must only contain KRaft controller listeners from controller.listener.names when process.roles=controller")
@@ -138,14 +137,3 @@ func (v Values) reachable(advertised []Listener) error {
 	}
 	return nil
 }
-
-// InJoinedCluster returns the configuration of a single node as that of a member of a joined cluster, which has given it this id.
-func (v Values) InJoinedCluster(id int32) Values {
-	v.static, v.implied, v.joined = maps.Clone(v.static), maps.Clone(v.implied), true
-	v.static[NodeID.Name()], v.static[BrokerID.Name()] = strconv.Itoa(int(id)), strconv.Itoa(int(id))
-	v.complete(clustered())
-	return v
-}
-
-// Joined reports whether v comes from InJoinedCluster.
-func (v Values) Joined() bool { return v.joined }

@@ -77,11 +77,10 @@ func Parse(given Properties) (Values, []Warning, error) {
 	if len(errs) > 0 {
 		return v, warnings, errors.Join(errs...)
 	}
-	if v.Voters() == nil && v.UnnamedControllers() == nil {
+	if !v.ListsControllers() {
 		v.complete(alone())
-	} else {
-		v.complete(clustered())
 	}
+	v.complete(clustered())
 	return v, warnings, errors.Join(append(v.check(), v.checkAuthorizer(), v.checkQuotaCallback(), v.checkSASL())...)
 }
 

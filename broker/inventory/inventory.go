@@ -27,7 +27,7 @@ type Options struct {
 	Logger   *slog.Logger
 }
 
-// Inventory is the evidence in the log directories of one broker. Opened and Save may run at the same time. All other methods belong to
+// Inventory is the evidence in the log directories of one broker. Opened, Save and SaveEpoch may run at the same time. All other methods belong to
 // the start.
 type Inventory struct {
 	o Options
@@ -63,6 +63,8 @@ func (v *Inventory) LastRun() controller.LastRun {
 
 // SaveEpoch writes the broker epoch of the current registration to the directories.
 func (v *Inventory) SaveEpoch(epoch int64) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
 	for _, d := range v.dirs {
 		if d.offline() {
 			continue

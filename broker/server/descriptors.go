@@ -28,6 +28,13 @@ type descriptorUse struct {
 	reported         bool    // the log says that clients are refused
 }
 
+// SetDescriptors replaces Options.ClientDescriptors and Options.BrokerDescriptors. Open connections stay.
+func (s *Server) SetDescriptors(clients, brokers int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.opts.ClientDescriptors, s.opts.BrokerDescriptors = clients, brokers
+}
+
 // takeDescriptor counts the descriptor of a new connection. If c takes the descriptor of a connection on trial, the caller must
 // close this connection. The caller holds mu.
 func (s *Server) takeDescriptor(c *conn) (replaced *conn, err error) {
@@ -42,7 +49,7 @@ func (s *Server) takeDescriptor(c *conn) (replaced *conn, err error) {
 		s.logger.Error("new clients are refused: their connections have used all file descriptors that the broker can spare; "+
 			"close leaked connections, or raise the limit of open files (ulimit -n)", "connections", use.clients, "peer", c.nc.RemoteAddr())
 	}
-	if use.brokers == s.opts.BrokerDescriptors {
+	if use.brokers >= s.opts.BrokerDescriptors {
 		if len(use.onTrial) == 0 {
 			return nil, errNoDescriptor
 		}

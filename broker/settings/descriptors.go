@@ -26,7 +26,7 @@ func divideDescriptors(limit int, v config.Values) (d Descriptors) {
 	if v.HasRole("broker") {
 		d.Logs = min(limit/2, logstore.DefaultOpenFiles)
 	}
-	if v.Voters() != nil || v.Joined() {
+	if v.ListsControllers() || v.Joined() {
 		d.Brokers = part
 		switch {
 		case !v.HasRole("broker"):

@@ -83,7 +83,7 @@ func (s *Setup) keepNodeID(dir string) error {
 		return nil
 	}
 	// The caller reports the mistakes in the properties.
-	if v, _, _ := config.Parse(s.Properties); v.Voters() != nil || v.UnnamedControllers() != nil {
+	if v, _, _ := config.Parse(s.Properties); v.ListsControllers() {
 		return fmt.Errorf("%s has the data of the single node %s, so it cannot become node %s of a cluster: "+
 			"set KAFKA_LOG_DIRS to an empty directory, or remove the cluster's variables to use the data", dir, earlier, wanted)
 	}

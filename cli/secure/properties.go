@@ -75,7 +75,7 @@ func checkAlone(p config.Properties) error {
 			quorum[key] = value
 		}
 	}
-	if v, _, _ := config.Parse(quorum); v.Voters() != nil || v.UnnamedControllers() != nil {
+	if v, _, _ := config.Parse(quorum); v.ListsControllers() {
 		return errors.New("--secure is for a single node or for --join, but these properties list controllers: see docs/security.md")
 	}
 	return nil
