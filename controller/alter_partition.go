@@ -97,7 +97,9 @@ func checkAlterPartition(img *metadata.Image, leader int32, current, from metada
 		return refuseWithCode(kerr.InvalidRequest)
 	case from.Recovering && (len(isr) > 1 || !current.Recovering):
 		return refuseWithCode(kerr.InvalidRequest)
-	case slices.ContainsFunc(isr, func(id int32) bool { return !img.Active(id) }):
+	case slices.ContainsFunc(isr, func(id int32) bool {
+		return !img.Active(id) || !img.MayJoinISR(id) && !slices.Contains(current.ISR, id)
+	}):
 		return refuseWithCode(kerr.IneligibleReplica)
 	case epochs != nil && len(epochs) != len(isr):
 		return refuseWithCode(kerr.InvalidRequest)

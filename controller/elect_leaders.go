@@ -45,7 +45,7 @@ func planElection(img *metadata.Image, tp TopicPartition, election Election) (*c
 	if err := checkNoneAwaited(img, kerr.EligibleLeadersNotAvailable); err != nil {
 		return nil, err
 	}
-	next, changed := changePartition(p, partitionChange{election: election, eligible: img.Active, gone: gone(img), minInsync: minInsync(img, t)})
+	next, changed := changePartition(p, partitionChange{election: election, eligible: mayLead(img, p), gone: gone(img), minInsync: minInsync(img, t)})
 	switch {
 	case changed:
 		return planPartition(img, t, tp.Partition, next), nil

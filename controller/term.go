@@ -103,7 +103,7 @@ func (t *Term) update(img *metadata.Image) []liveness.Action {
 func liveRegistrations(img *metadata.Image) []liveness.Registration {
 	registrations := make([]liveness.Registration, len(img.Brokers()))
 	for i, b := range img.Brokers() {
-		registrations[i] = liveness.Registration{ID: b.ID, Epoch: b.Epoch, Fenced: b.Fenced, Leaving: b.Leaving}
+		registrations[i] = liveness.Registration{ID: b.ID, Epoch: b.Epoch, Fenced: b.Fenced, Leaving: b.Leaving, Sick: b.Sick}
 	}
 	return registrations
 }
@@ -176,6 +176,7 @@ func (t *Term) writeBrokers(ctx context.Context, actions []liveness.Action) erro
 			return nil
 		}
 		next := old
+		next.Sick = "" // only an active broker has a mark
 		switch a.Kind {
 		case liveness.Fence:
 			next.Fenced, next.Leaving = true, false
@@ -183,11 +184,20 @@ func (t *Term) writeBrokers(ctx context.Context, actions []liveness.Action) erro
 			next.Fenced, next.Unclean = false, false
 		case liveness.Leave:
 			next.Leaving = true
+		case liveness.Mark:
+			if img.Active(a.ID) {
+				t.mu.Lock()
+				next.Sick = t.tracker.Sick(a.ID)
+				t.mu.Unlock()
+			}
 		}
-		if next.Fenced == old.Fenced && next.Leaving == old.Leaving {
+		if next.Fenced == old.Fenced && next.Leaving == old.Leaving && next.Sick == old.Sick {
 			return nil
 		}
 		t.c.log.Info("broker changes", "broker", a.ID, "epoch", a.Epoch, "change", a.Kind.String())
+		if next.Sick != "" {
+			t.c.log.Warn("a broker hands its work over: "+next.Sick.Text(), "broker", a.ID)
+		}
 		conds, ops, _ := planBroker(old, next)
 		return &change{conds: append(conds, t.owned()), ops: ops}
 	}, func(_ int, err error) { failed = errors.Join(failed, err) })
@@ -217,7 +227,7 @@ func (t *Term) settle(ctx context.Context) (*metadata.Image, error) {
 		}
 		allHealthy := true
 		unhealthy := func(p metadata.PartitionState) bool {
-			healthy := p.Leader != metadata.NoLeader && len(p.ELR) == 0 && len(p.Crashed) == 0 && allFunc(p.ISR, img.Active)
+			healthy := p.Leader != metadata.NoLeader && len(p.ELR) == 0 && len(p.Crashed) == 0 && allFunc(p.ISR, img.Healthy)
 			allHealthy = allHealthy && healthy
 			return !healthy
 		}
@@ -254,10 +264,10 @@ func (t *Term) settlePartition(img *metadata.Image, topic *metadata.Topic, parti
 	}
 	return changePartition(p, partitionChange{
 		election:  election,
-		leaves:    func(id int32) bool { return !img.Active(id) },
+		leaves:    leavesISR(img, p, minInsync(img, topic)),
 		lost:      func(id int32) bool { b, ok := img.Broker(id); return ok && b.Unclean },
 		minInsync: minInsync(img, topic),
-		eligible:  img.Active,
+		eligible:  mayLead(img, p),
 		compares:  compares(img, p),
 		longest:   longestLog(img, p),
 	})
@@ -278,7 +288,7 @@ func (t *Term) restorePreferred(ctx context.Context) error {
 		if !t.lasts(img) {
 			return p, false
 		}
-		return changePartition(p, partitionChange{election: ElectPreferred, eligible: img.Active, minInsync: minInsync(img, topic)})
+		return changePartition(p, partitionChange{election: ElectPreferred, eligible: mayLead(img, p), minInsync: minInsync(img, topic)})
 	}, t.owned())
 	return err
 }

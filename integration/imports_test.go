@@ -29,13 +29,13 @@ var allowed = map[string][]string{
 	"security/oauth":           {"security/certs"},
 	"security/quota":           {},
 	"security/login":           {"security/jaas", "security/oauth", "security/sasl"},
-	"broker/cluster":           {"broker/api", "broker/balance", "broker/cluster/member", "broker/cluster/seats", "broker/config", "broker/door", "broker/join", "broker/logdirs", "broker/network", "broker/peer", "broker/replica", "broker/server", "broker/settings", "broker/web", "controller", "controller/liveness", "controller/metadata", "controller/store", "logstore", "security/acl", "security/certs"}, // cluster owns the controller listener, so it uses server
+	"broker/cluster":           {"broker/api", "broker/balance", "broker/cluster/member", "broker/cluster/seats", "broker/config", "broker/door", "broker/join", "broker/logdirs", "broker/network", "broker/peer", "broker/replica", "broker/server", "broker/settings", "broker/web", "controller", "controller/liveness", "controller/metadata", "controller/store", "internal/sickness", "internal/wire", "logstore", "security/acl", "security/certs"}, // cluster owns the controller listener, so it uses server
 	"broker/cluster/seats":     {},
-	"broker/join":              {"broker/config", "broker/network", "controller", "controller/metadata", "logstore/vfs", "security/certs"}, // join admits nodes through the controller
-	"broker/cluster/member":    {"broker/inventory", "broker/replica", "controller", "controller/liveness", "controller/metadata"},         // member has no clock and no connection, so that the simulation can run it
+	"broker/join":              {"broker/config", "broker/network", "controller", "controller/metadata", "logstore/vfs", "security/certs"},              // join admits nodes through the controller
+	"broker/cluster/member":    {"broker/inventory", "broker/replica", "controller", "controller/liveness", "controller/metadata", "internal/sickness"}, // member has no clock and no connection, so that the simulation can run it
 	"broker/coordinators":      {"broker/api", "broker/config", "broker/markers", "broker/offsetlog", "broker/peer", "broker/replica", "broker/settings", "broker/share/service", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "protocol/batch"},
 	"broker/health":            {"broker/config", "broker/peer"},
-	"broker/logdirs":           {"broker/config", "broker/inventory", "broker/kafkadir", "broker/replica", "broker/settings", "controller", "controller/metadata", "controller/store", "logstore", "logstore/vfs"},
+	"broker/logdirs":           {"broker/config", "broker/internal/diskwatch", "broker/inventory", "broker/kafkadir", "broker/replica", "broker/settings", "controller", "controller/metadata", "controller/store", "logstore", "logstore/vfs"},
 	"broker/metrics":           {"admin", "broker/door", "broker/peer", "broker/replica", "broker/server", "broker/share", "broker/share/leader", "broker/share/router", "controller", "controller/group", "controller/metadata", "controller/txn", "internal/listoffsets", "internal/verdict", "internal/version", "logstore"},                                                       // metrics only reads the numbers of these parts
 	"broker/repair":            {"broker/api", "broker/config", "broker/kafkadir", "broker/logdirs", "broker/network", "broker/replica", "broker/settings", "broker/share", "broker/share/state", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "internal/atomicfile", "logstore", "logstore/vfs", "protocol/batch", "security/acl"}, // api has the specifications of the internal topics
 	"broker/server":            {"broker/api", "broker/config", "broker/door", "broker/network", "broker/replica", "broker/trace", "broker/web", "controller/metadata", "protocol", "security/acl", "security/quota", "security/sasl"},
@@ -46,7 +46,7 @@ var allowed = map[string][]string{
 	"internal/background":      {},
 	"internal/histogram":       {},
 	"internal/version":         {},
-	"broker/api":               {"broker/config", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/listoffsets", "internal/private", "internal/version", "internal/wire", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
+	"broker/api":               {"broker/config", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/listoffsets", "internal/private", "internal/sickness", "internal/version", "internal/wire", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
 	"broker/replica":           {"broker/replica/follow", "broker/replica/isr", "controller/metadata", "logstore", "protocol/batch"},
 	"broker/offsetlog":         {"broker/replica", "controller/group", "controller/metadata", "logstore", "protocol/batch"},                        // offsetlog stores the committed offsets of groups in partitions
 	"broker/markers":           {"broker/peer", "broker/replica", "controller/group", "controller/metadata", "controller/store", "controller/txn"}, // markers writes the end of a transaction to partitions and groups
@@ -73,6 +73,9 @@ var allowed = map[string][]string{
 	// disks decides whether a replica has lost records. inventory keeps the evidence in the log directories, and tells the cluster.
 	"broker/disks":     {"controller/metadata"},
 	"broker/inventory": {"broker/disks", "broker/replica", "controller", "controller/metadata", "logstore", "logstore/vfs"},
+	// sickness decides that a broker cannot do its work, and diskwatch has the evidence about its disks.
+	"internal/sickness":         {"internal/wire"},
+	"broker/internal/diskwatch": {"internal/sickness", "logstore/vfs"},
 	// The pure parts of replication: the rules for the log of a follower, and the leader's view of its followers.
 	"broker/replica/follow": {},
 	"broker/replica/isr":    {},
@@ -108,7 +111,7 @@ var allowed = map[string][]string{
 	"cli/kafkatools":    {"admin", "cli/call", "cli/records", "cli/terminal", "internal/version"}, // Kafka's console tools are other flags for produce and consume
 
 	"controller":                 {"controller/liveness", "controller/metadata", "controller/store", "internal/wire", "security/acl", "security/quota", "security/sasl", "security/token"}, // controller creates topics, elects leaders and changes configurations
-	"controller/metadata":        {"controller/store", "security/acl", "security/quota", "security/sasl", "security/token"},                                                                // metadata owns the metadata in memory, and its keys and values in the store
+	"controller/metadata":        {"controller/store", "internal/sickness", "security/acl", "security/quota", "security/sasl", "security/token"},                                           // metadata owns the metadata in memory, and its keys and values in the store
 	"controller/store":           {},                                                                                                                                                       // store owns the Store interface and a store in memory
 	"controller/store/storetest": {"controller/store"},                                                                                                                                     // storetest owns the tests that every Store passes
 	"controller/etcd":            {"controller/etcd/kv", "controller/store", "internal/atomicfile"},
@@ -124,8 +127,8 @@ var allowed = map[string][]string{
 	"controller/group/membership": {},
 	// grouptest owns the common code in the tests of classic, consumer, streams and share.
 	"controller/group/grouptest": {"controller/group/membership", "integration/script"},
-	"controller/liveness":        {"internal/wire"},    // liveness decides which brokers are alive; it uses no clock and no network
-	"controller/shard":           {"controller/store"}, // shard owns the common code of the coordinators for groups and transactions
+	"controller/liveness":        {"internal/sickness", "internal/wire"}, // liveness decides which brokers are alive; it uses no clock and no network
+	"controller/shard":           {"controller/store"},                   // shard owns the common code of the coordinators for groups and transactions
 	"controller/txn":             {"controller/shard", "controller/store"},
 
 	// private owns the calls between nodes that Kafka's protocol lacks. wire lists the tags that Blumfeld adds to this protocol.
@@ -199,7 +202,7 @@ var allowed = map[string][]string{
 	"integration/cluster": {"integration/members", "integration/process", "logstore/vfs", "protocol/batch"},
 
 	// bubble configures the package broker, like cli, with a network, a store and disks in memory.
-	"integration/cluster/bubble": {"broker", "broker/config", "controller/store", "integration/cluster", "integration/memnet", "logstore/vfs"},
+	"integration/cluster/bubble": {"broker", "broker/config", "broker/network", "controller/store", "integration/cluster", "integration/memnet", "logstore/vfs"},
 	"integration/commands":       {},
 
 	// verdict judges the facts that admin reads. survey adds what each broker finds in its selfcheck.

@@ -253,7 +253,7 @@ func (o *fetchOp) params(w *fetchPartition) replica.FetchParams {
 		ReadCommitted:      o.readCommitted,
 		ReplicaID:          o.follower.id,
 		ReplicaEpoch:       o.follower.epoch,
-		ReplicaInactive:    o.follower.id >= 0 && !o.d.Controller.Image().Active(o.follower.id),
+		ReplicaInactive:    o.follower.id >= 0 && !o.d.Controller.Image().MayJoinISR(o.follower.id),
 		ReplicaLogStart:    w.logStart,
 		AnyReplica:         o.follower.id < 0 && o.r.Version >= 11, // older consumers read only from the leader
 		Waited:             o.waited,

@@ -233,7 +233,7 @@ func describeTopic(d *Deps, r *Request, image *metadata.Image, t *metadata.Topic
 func metadataBrokers(d *Deps, r *Request, image *metadata.Image, also ...int32) (out []kmsg.MetadataResponseBroker) {
 	current := d.Partitions.Current()
 	for _, b := range image.Brokers() {
-		if b.Fenced && current && !slices.Contains(also, b.ID) {
+		if (b.Fenced || shunned(image, b)) && current && !slices.Contains(also, b.ID) || d.disowns(b.ID) {
 			continue
 		}
 		e, ok := endpoint(d, r, b)

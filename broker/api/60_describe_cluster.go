@@ -9,6 +9,7 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/private"
+	"blumfeld/internal/sickness"
 	"blumfeld/internal/version"
 	"blumfeld/internal/wire"
 	"blumfeld/protocol"
@@ -19,6 +20,7 @@ import (
 // A request for the wrong endpoint type gets MISMATCHED_ENDPOINT_TYPE.
 //
 // Deviation: on request, a tagged field has the version of this broker. Another one carries the calls of operations.go.
+// A third one names the sick brokers.
 
 // Endpoint types.
 const (
@@ -65,6 +67,7 @@ func describeCluster(_ context.Context, d *Deps, r *Request) Reply {
 	}
 	image := d.Partitions.Image()
 	out.ClusterID = image.ClusterID()
+	sickness.Tell(in, out, func() sickness.View { return sickView(image) })
 	out.Brokers = clusterBrokers(d, r, image, r.Version >= 2 && in.IncludeFencedBrokers)
 	// The response names the controller only if the list of brokers contains the controller.
 	for _, b := range out.Brokers {

@@ -6,13 +6,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller/liveness"
+	"blumfeld/internal/sickness"
+	"blumfeld/internal/wire"
 )
 
 // BrokerHeartbeat has key 63 and versions 0 to 2. Brokers send it to the active controller. Only the controller listener
 // serves it.
 //
 // Deviation: the request's field for the metadata offset contains a revision of the metadata store. The broker
-// ignores the log directories in the request. A tagged field that Kafka does not have says that the sender's disk is full.
+// ignores the log directories in the request. A tagged field that Kafka does not have says that the sender's disk is full. Another one
+// has its sickness.Report. In the response this field is not empty if the sender must probe the other brokers.
 
 func brokerHeartbeat(ctx context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.BrokerHeartbeatRequest)
@@ -21,6 +24,9 @@ func brokerHeartbeat(ctx context.Context, d *Deps, r *Request) Reply {
 		ID: in.BrokerID, Epoch: in.BrokerEpoch, Revision: in.CurrentMetadataOffset, Fence: in.WantFence, Leave: in.WantShutdown,
 	}
 	in.UnknownTags.Each(func(tag uint32, _ []byte) { beat.Full = beat.Full || tag == liveness.FullTag })
+	if field, ok := wire.Field(&in.UnknownTags, wire.SickTag); ok {
+		beat.Report = sickness.ParseReport(field)
+	}
 	reply, err := d.Controller.Heartbeat(ctx, beat)
 	if err != nil {
 		out.ErrorCode = code(err)
@@ -30,5 +36,12 @@ func brokerHeartbeat(ctx context.Context, d *Deps, r *Request) Reply {
 		*r.Sender = Sender{BrokerID: in.BrokerID, BrokerEpoch: in.BrokerEpoch}
 	}
 	out.IsCaughtUp, out.IsFenced, out.ShouldShutdown = reply.CaughtUp, reply.Fenced, reply.Stop
+	if reply.Judged {
+		var survey []byte
+		if reply.Survey {
+			survey = []byte{1}
+		}
+		out.UnknownTags.Set(wire.SickTag, survey)
+	}
 	return answer(out)
 }

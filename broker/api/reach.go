@@ -27,7 +27,7 @@ func reachOf(d *Deps, r *Request, image *metadata.Image, t *metadata.Topic, part
 		if !reachable(d, r, image, id) {
 			at.offline = append(at.offline, id)
 		} else if id == d.NodeID {
-			if _, err := d.Partitions.Get(t.Name, int32(partition)); err != nil {
+			if _, err := d.Partitions.Get(t.Name, int32(partition)); err != nil || d.disowns(id) {
 				at.offline = append(at.offline, id)
 			}
 		}

@@ -52,6 +52,8 @@ type Broker struct {
 	Set       *replica.Set
 	Live      *settings.Live
 	Server    *server.Server
+	// Replication says whether the leaders answer. It can be nil.
+	Replication interface{ Unanswered() bool }
 }
 
 // Node is a node's membership. The caller uses the first group of methods once, in their order.
@@ -85,8 +87,8 @@ type Node interface {
 	Contact() *replica.Contact
 	// Sync waits until the controller knows all changes from before the call.
 	Sync(ctx context.Context) error
-	// Ready returns why the node cannot serve clients, or nil. It asks no other node. So a broker that has lost its connection to the
-	// controllers is still ready: its clients can still write and read.
+	// Ready returns why the node cannot serve clients, or nil. It asks no other node. A broker that has lost the controllers
+	// but reaches the other brokers is still ready: its clients can still write and read.
 	Ready() error
 	// LeaveFailedLogs lets other brokers lead the partitions whose log directory has failed.
 	LeaveFailedLogs(ctx context.Context) error

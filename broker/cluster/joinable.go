@@ -157,6 +157,7 @@ func (j *Joinable) Connect(deps *api.Deps, brokers *peer.Brokers) {
 // Join implements Node.
 func (j *Joinable) Join(ctx context.Context, b Broker) error {
 	j.broker, j.set = b, b.Set
+	j.working.Go(func() { j.examine(b, j.Alone) })
 	j.entrance.controllers.Store(b.Server)
 	if j.Alone() {
 		joining := j.joining(b)
@@ -342,7 +343,7 @@ func (j *Joinable) Sync(ctx context.Context) error {
 // Ready implements Node.
 func (j *Joinable) Ready() error {
 	if j.Alone() {
-		return nil
+		return j.checkup.ready()
 	}
 	return j.Member.Ready()
 }

@@ -14,6 +14,7 @@ import (
 	"blumfeld/broker/replica"
 	"blumfeld/controller"
 	"blumfeld/controller/liveness"
+	"blumfeld/internal/wire"
 )
 
 // link carries the heartbeats of a real broker. It implements member.Link, and only the goroutine of the heartbeats uses it.
@@ -25,6 +26,7 @@ type link struct {
 	interval   time.Duration
 	renewal    time.Duration              // a confirmation that is younger needs no successor yet
 	confirmed  *atomic.Pointer[time.Time] // when the last confirmed heartbeat was sent; nil while the broker is fenced
+	checkup    *checkup
 	logger     *slog.Logger
 
 	peers    map[int32]*peer.Peer // connections to controllers that are or were active, without this node
@@ -47,6 +49,10 @@ func (l *link) Send(ctx context.Context, next func() liveness.Heartbeat) (livene
 	}
 	l.unlisted = -1
 	reply, err := l.sendTo(ctx, id, next())
+	if err == nil {
+		l.checkup.heard.Store(true)
+		l.checkup.survey.Store(reply.Survey)
+	}
 	switch {
 	case err != nil:
 	case reply.Fenced:
@@ -70,6 +76,9 @@ func (l *link) sendTo(ctx context.Context, id int32, beat liveness.Heartbeat) (l
 	if beat.Full {
 		req.UnknownTags.Set(liveness.FullTag, nil)
 	}
+	if beat.Report != nil {
+		req.UnknownTags.Set(wire.SickTag, beat.Report.Encode())
+	}
 	if l.peers[id] == nil {
 		l.peers[id] = l.nodes.Controller(id)
 	}
@@ -79,7 +88,9 @@ func (l *link) sendTo(ctx context.Context, id int32, beat liveness.Heartbeat) (l
 	}
 	defer answer.Release()
 	r := answer.Body.(*kmsg.BrokerHeartbeatResponse)
-	return liveness.Reply{CaughtUp: r.IsCaughtUp, Fenced: r.IsFenced, Stop: r.ShouldShutdown}, kerr.ErrorForCode(r.ErrorCode)
+	survey, judged := wire.Field(&r.UnknownTags, wire.SickTag)
+	reply := liveness.Reply{CaughtUp: r.IsCaughtUp, Fenced: r.IsFenced, Stop: r.ShouldShutdown, Judged: judged, Survey: len(survey) > 0}
+	return reply, kerr.ErrorForCode(r.ErrorCode)
 }
 
 // Pause implements member.Link. The confirmation is here and not in Send, so that it does not delay the reaction to the answer.

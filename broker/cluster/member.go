@@ -47,6 +47,7 @@ type Member struct {
 	heartbeats *member.Heartbeats // nil before the registration
 	confirmed  atomic.Pointer[time.Time]
 	breaks     peer.Breaks
+	checkup    checkup
 
 	ctx     context.Context // ends in Stop
 	cancel  context.CancelFunc
@@ -144,6 +145,7 @@ func (m *Member) beginRole(s *server.Server) {
 // Join implements Node.
 func (m *Member) Join(ctx context.Context, b Broker) error {
 	m.set = b.Set
+	m.working.Go(func() { m.examine(b, m.Alone) })
 	m.working.Go(func() { followVoters(m.ctx, m.controller, m.store, m.opts.Logger) })
 	if m.role != nil {
 		m.beginRole(b.Server)
@@ -171,7 +173,7 @@ func (m *Member) register(ctx context.Context, b Broker) error {
 func (m *Member) startHeartbeats(dirs *logdirs.Dirs, serves bool) {
 	interval := settings.HeartbeatInterval(m.opts.Values)
 	m.heartbeats = member.NewHeartbeats(member.HeartbeatOptions{
-		NodeID: m.id, Epoch: m.epoch, Interval: interval, Applied: m.set.Image, FullDir: dirs.Full, Logger: m.opts.Logger,
+		NodeID: m.id, Epoch: m.epoch, Interval: interval, Applied: m.set.Image, FullDir: dirs.Full, Report: m.checkup.report, Logger: m.opts.Logger,
 	})
 	if serves {
 		m.heartbeats.Ready()
@@ -179,6 +181,7 @@ func (m *Member) startHeartbeats(dirs *logdirs.Dirs, serves bool) {
 	l := &link{
 		nodes: m.Peers(), leader: m.store.Leader, controller: m.controller, set: m.set, interval: interval, confirmed: &m.confirmed,
 		logger: m.opts.Logger, peers: make(map[int32]*peer.Peer), unlisted: -1, renewal: settings.SessionTimeout(m.opts.Values) / 5,
+		checkup: &m.checkup,
 	}
 	m.working.Go(func() {
 		defer l.close()
@@ -293,6 +296,9 @@ func (m *Member) Ready() error {
 			return member.ErrNoController
 		}
 		return nil
+	}
+	if err := m.checkup.ready(); err != nil {
+		return err
 	}
 	me, ok := m.controller.Image().Broker(m.id)
 	switch {

@@ -3,6 +3,7 @@ package fetcher
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -43,6 +44,7 @@ type fetcher struct {
 	leader   Leader
 	session  *Session
 	cancel   context.CancelFunc
+	asked    atomic.Int64 // when the first request after the last answer began, in ms since 1970; 0: there is none
 
 	mu        sync.Mutex
 	changes   Changes            // since the last request was built; a nil element removes its partition
@@ -163,10 +165,12 @@ func (f *fetcher) run(ctx context.Context) {
 func (f *fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, f.Timeout)
 	defer cancel()
+	f.asked.CompareAndSwap(0, time.Now().UnixMilli())
 	answer, err := f.leader.Do(ctx, req, lowestFetch)
 	if err != nil {
 		return err
 	}
+	f.asked.Store(0)
 	defer answer.Release()
 	failures, err := f.session.Receive(time.Now(), answer.Body.(*kmsg.FetchResponse))
 	if len(failures) > 0 { // one line for all partitions: a leader that still opens its logs can refuse thousands of partitions

@@ -88,3 +88,15 @@ func (m *Manager) update(leader int32, changes Changes) {
 	}
 	f.update(changes)
 }
+
+func (m *Manager) unanswered() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	overdue := time.Now().Add(-m.opts.Limits.MaxWait - time.Second).UnixMilli()
+	for _, f := range m.fetchers {
+		if at := f.asked.Load(); at != 0 && at < overdue {
+			return true
+		}
+	}
+	return false
+}

@@ -77,3 +77,12 @@ func (r *Replication) Close() {
 		r.proposer.Close()
 	}
 }
+
+// Unanswered reports whether the answer of a leader is a second overdue. Idle partitions count too, because their fetches go on.
+func (r *Replication) Unanswered() bool {
+	if !r.mu.TryLock() { // Close can wait for a disk
+		return false
+	}
+	defer r.mu.Unlock()
+	return r.fetchers != nil && r.fetchers.unanswered()
+}

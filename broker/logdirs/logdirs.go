@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"blumfeld/broker/config"
+	"blumfeld/broker/internal/diskwatch"
 	"blumfeld/broker/inventory"
 	"blumfeld/broker/replica"
 	"blumfeld/broker/settings"
@@ -38,7 +39,8 @@ type Dirs struct {
 	All       []*logstore.Dir      // empty before Open
 	Inventory *inventory.Inventory // nil before ReadInventory
 	opts      Options
-	failed    chan struct{} // gets an element when a directory fails
+	disks     []*diskwatch.Disk // for each of All
+	failed    chan struct{}     // gets an element when a directory fails
 }
 
 // New returns Dirs that are not open yet. A node that is only a controller never opens them.
@@ -53,7 +55,8 @@ func (d *Dirs) Open(open func(vfs.FS, string, logstore.DirOptions) (*logstore.Di
 	}
 	files := segmentFiles(v)
 	for _, path := range v.LogDirs() {
-		dir, err := open(d.opts.FS, path, logstore.DirOptions{
+		disk := &diskwatch.Disk{FS: d.opts.FS}
+		dir, err := open(disk, path, logstore.DirOptions{
 			NodeID:                 settings.NodeID(v),
 			CloseThreads:           closersPerThread * config.NumRecoveryThreadsPerDataDir.Of(v),
 			ProducerIDExpirationMs: int64(config.ProducerIDExpirationMs.Of(v)),
@@ -71,7 +74,7 @@ func (d *Dirs) Open(open func(vfs.FS, string, logstore.DirOptions) (*logstore.Di
 		if err != nil {
 			return err
 		}
-		d.All = append(d.All, dir)
+		d.All, d.disks = append(d.All, dir), append(d.disks, disk)
 	}
 	return nil
 }
@@ -102,6 +105,18 @@ func (d *Dirs) Full() string {
 		return d.All[i].Path()
 	}
 	return ""
+}
+
+// Hanging returns the path of a directory whose disk hangs, or "". `busy` reports whether a disk is in use. Only one goroutine may call it,
+// with the time since its last call.
+func (d *Dirs) Hanging(passed time.Duration) (path string, busy bool) {
+	for i, disk := range d.disks {
+		hangs, used := disk.Look(passed)
+		if busy = busy || used; hangs {
+			path = d.All[i].Path()
+		}
+	}
+	return path, busy
 }
 
 // Check returns an error if all directories are offline. Kafka halts in this case.

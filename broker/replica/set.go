@@ -58,6 +58,8 @@ type Set struct {
 	changes Changes
 	unknown metadata.PartitionState // of all partitions before their first Apply
 
+	outdatedBy atomic.Int64 // see Outdate
+
 	// applyMu allows one Apply at a time. It is taken before mu. While Apply opens logs, it holds applyMu, but must not
 	// hold mu.
 	applyMu      sync.Mutex
@@ -124,7 +126,7 @@ func (s *Set) Dirs() []*logstore.Dir { return s.opts.Dirs }
 // Get returns a partition, or one of these errors:
 //
 //   - UNKNOWN_TOPIC_OR_PARTITION: the topic or the partition does not exist.
-//   - NOT_LEADER_OR_FOLLOWER: only other brokers have a replica.
+//   - NOT_LEADER_OR_FOLLOWER: only other brokers have a replica, or see Outdate.
 //   - KAFKA_STORAGE_ERROR: the log could not be opened, or its directory is offline.
 func (s *Set) Get(topic string, partition int32) (*Partition, error) {
 	s.mu.RLock()
@@ -136,6 +138,9 @@ func (s *Set) Get(topic string, partition int32) (*Partition, error) {
 	if p := h.partitions[partition]; p != nil {
 		if err := h.dirs[partition].Offline(); err != nil {
 			return nil, fmt.Errorf("%w: %s: %w: %w", kerr.KafkaStorageError, h.dirs[partition].Path(), logstore.ErrOffline, err)
+		}
+		if s.replacedLocked(h, partition) {
+			return nil, kerr.NotLeaderForPartition
 		}
 		return p, nil
 	}

@@ -91,6 +91,8 @@ type conn struct {
 	consumed   atomic.Int64 // bytes of records that a consumer has read
 	visits     atomic.Bool  // an HTTP request on this connection has got access to the console
 	stopping   atomic.Bool  // the reader takes no further requests
+
+	usesRecords atomic.Bool // a producer or a consumer has got a response
 }
 
 // pendingResponse is a request with its reply. If reply.Wait is not nil, the writer has to wait for the response.

@@ -34,10 +34,14 @@ func (c *conn) countRecords(q pendingResponse) {
 			return
 		}
 	case *kmsg.ShareFetchRequest:
+	case *kmsg.ProduceRequest:
+		c.noteRecordUser()
+		return
 	default:
 		return
 	}
 	if _, isPage := c.nc.(*pageConn); !isPage {
+		c.noteRecordUser()
 		c.consumed.Add(int64(recordBytes(q.reply)))
 	}
 }

@@ -21,6 +21,10 @@
 // A broker with a full disk is fenced only while another broker can take writes. If no broker can, fencing helps no writer, and
 // all living brokers serve reads.
 //
+// # Sick brokers
+//
+// Package sickness judges the reports in the heartbeats. A broker that lives but cannot do its work gets a mark, and is not fenced.
+//
 // A broker that was declared dead can still be alive, and can still try to write. Then epochs and compare-and-swap protect the
 // data.
 package liveness
@@ -30,6 +34,7 @@ import (
 	"slices"
 	"time"
 
+	"blumfeld/internal/sickness"
 	"blumfeld/internal/wire"
 )
 
@@ -44,6 +49,7 @@ type Registration struct {
 	ID              int32
 	Epoch           int64
 	Fenced, Leaving bool
+	Sick            sickness.Kind
 }
 
 // Heartbeat is a message of a broker to the active controller.
@@ -54,6 +60,8 @@ type Heartbeat struct {
 	Fence    bool  // the broker wants to be fenced: it is not ready, or its disk is full
 	Leave    bool  // the broker wants to stop: a controlled shutdown
 	Full     bool  // the broker is ready, but its disk is full: it can serve reads, and no writes
+
+	Report *sickness.Report // nil from an older version
 }
 
 // FullTag is the tagged field of a BrokerHeartbeat request that stands for Heartbeat.Full. Kafka has no such field, and a
@@ -65,6 +73,8 @@ type Reply struct {
 	CaughtUp bool // the broker knows its own registration
 	Fenced   bool
 	Stop     bool // the broker may stop: it leads no partition, and all other brokers know this
+	Judged   bool // the controller has read the Report, which an older version does not
+	Survey   bool // the broker must probe the other brokers
 }
 
 // Kind is the type of an Action.
@@ -76,11 +86,14 @@ const (
 	Unfence      // write the registration without Fenced
 	Leave        // write the registration with Leaving
 	Dial         // connect to the broker and call Dialled with the result
+	Mark         // write the registration with the result of Tracker.Sick
 )
 
-func (k Kind) String() string { return [...]string{"nothing", "fence", "unfence", "leave", "dial"}[k] }
+func (k Kind) String() string {
+	return [...]string{"nothing", "fence", "unfence", "leave", "dial", "mark"}[k]
+}
 
-// Action is a task for the controller. The method Tracker.Actions returns a Fence, Unfence or Leave again and again until Update
+// Action is a task for the controller. The method Tracker.Actions returns a Fence, Unfence, Leave or Mark again and again until Update
 // shows its effect, so the controller repeats a write that failed. The method returns each Dial only once.
 type Action struct {
 	Kind  Kind
@@ -93,6 +106,7 @@ type Tracker struct {
 	timeout time.Duration
 	brokers []*broker // in order of their ids
 	called  time.Time // time of the last Update or Heartbeat
+	survey  bool      // see Reply
 }
 
 type broker struct {
@@ -103,6 +117,7 @@ type broker struct {
 	refused bool      // the machine refused a connection after the last heartbeat
 	dial    bool      // the controller must dial the broker
 	moved   int64     // during a controlled shutdown: the revision from which on the broker leads no partition; 0: not yet
+	health  sickness.Case
 }
 
 // New returns a Tracker for a new term of the controller.
@@ -122,6 +137,21 @@ func (t *Tracker) Update(now time.Time, registrations []Registration) {
 		next[i] = b
 	}
 	t.brokers = next
+	cases := make([]*sickness.Case, len(next))
+	for i, b := range next {
+		c := &b.health
+		c.ID, c.Up, c.Marked, c.Report = b.ID, !b.Fenced && !b.Leaving && !b.dead(now, t.timeout), b.Sick, b.last.Report
+		cases[i] = c
+	}
+	t.survey = sickness.Judge(now, cases)
+}
+
+// Sick returns the mark that a broker must have.
+func (t *Tracker) Sick(id int32) sickness.Kind {
+	if b := t.broker(id); b != nil {
+		return b.health.Want
+	}
+	return ""
 }
 
 // call notes the time of a call of Update or Heartbeat. If the last call was long ago, the controller has hung, and all
@@ -157,7 +187,7 @@ func (t *Tracker) Heartbeat(now time.Time, h Heartbeat) (r Reply, changed bool, 
 	}
 	before, wasFull := t.kind(b, now), b.last.Full
 	b.last, b.heard, b.quiet, b.refused, b.dial = h, now, now, false, false
-	r = Reply{CaughtUp: h.Revision >= b.Epoch, Fenced: b.Fenced, Stop: h.Leave && t.mayStop(b)}
+	r = Reply{CaughtUp: h.Revision >= b.Epoch, Fenced: b.Fenced, Stop: h.Leave && t.mayStop(b), Judged: h.Report != nil, Survey: t.survey}
 	return r, t.kind(b, now) != before || h.Full != wasFull, nil
 }
 
@@ -168,7 +198,7 @@ func (t *Tracker) mayStop(b *broker) bool {
 		return true
 	}
 	return b.Leaving && b.moved > 0 && !slices.ContainsFunc(t.brokers, func(other *broker) bool {
-		return other != b && !other.Fenced && other.last.Revision < b.moved
+		return other != b && !other.Fenced && !other.Sick.Stalls() && other.last.Revision < b.moved
 	})
 }
 
@@ -240,6 +270,8 @@ func (t *Tracker) kind(b *broker, now time.Time) Kind {
 		return Leave
 	case b.Fenced && !dead && b.last.Epoch != 0 && b.last.Revision >= b.Epoch && !fence && !b.last.Leave:
 		return Unfence
+	case b.health.Up && b.health.Want != b.Sick:
+		return Mark
 	}
 	return Nothing
 }
@@ -249,7 +281,7 @@ func (t *Tracker) kind(b *broker, now time.Time) Kind {
 func (t *Tracker) writers(now time.Time) (writer, unknown bool) {
 	for _, b := range t.brokers {
 		switch {
-		case b.Fenced || b.Leaving || b.dead(now, t.timeout):
+		case b.Fenced || b.Leaving || b.Sick.Stalls() || b.dead(now, t.timeout):
 		case b.last.Epoch == 0:
 			unknown = true
 		case !b.last.Full && !b.last.Fence:

@@ -74,13 +74,15 @@ func (i *Image) FeatureLevel(name string) int16 { return i.features.levels[name]
 // FeaturesEpoch returns the store's revision of the last change of Features.
 func (i *Image) FeaturesEpoch() int64 { return i.features.rev }
 
-// ControllerID returns the id that clients see as the controller: the lowest id of an unfenced broker, or -1. Clients send
-// administrative requests to this broker. Every broker can execute these requests, so the id need not be the id of the active
-// controller. But all brokers must report the same id.
+// ControllerID returns the id that clients see as the controller: the lowest id of an unfenced broker, if possible not a sick one, or -1.
+// Clients send administrative requests to this broker. Every broker can execute these requests, so the id need not be the id of the
+// active controller. But all brokers must report the same id.
 func (i *Image) ControllerID() int32 {
-	for _, b := range i.brokers {
-		if !b.Fenced {
-			return b.ID
+	for _, sickToo := range []bool{false, true} {
+		for _, b := range i.brokers {
+			if !b.Fenced && (sickToo || !b.Sick.Stalls()) {
+				return b.ID
+			}
 		}
 	}
 	return -1

@@ -3,6 +3,8 @@ package metadata
 import (
 	"encoding/base64"
 	"slices"
+
+	"blumfeld/internal/sickness"
 )
 
 // NoLeader is the Leader of a partition without a leader.
@@ -154,6 +156,9 @@ type Broker struct {
 	Alone bool
 	// Dirs and CordonedDirs are the static log.dirs and cordoned.log.dirs; see Image.Cordoned. They are stored from Format4 on.
 	Dirs, CordonedDirs []string
+	// Sick says why an active broker cannot do its work. Older versions skip it. For them a broker that stalls is stored as Leaving, so that
+	// they do not add it to an ISR.
+	Sick sickness.Kind
 
 	ModRevision int64
 }

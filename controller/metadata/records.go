@@ -131,7 +131,7 @@ func (b Broker) Encode() []byte {
 	v = appendBytes(v, 4, b.Incarnation[:])
 	v = appendInt(v, 5, b.Epoch)
 	v = appendBool(v, 6, b.Fenced)
-	v = appendBool(v, 7, b.Leaving)
+	v = appendBool(v, 7, b.Leaving || b.Sick.Stalls())
 	v = appendBool(v, 8, b.Unclean)
 	v = appendBool(v, 9, b.Alone)
 	v = appendString(v, 10, b.InterBroker)
@@ -140,6 +140,9 @@ func (b Broker) Encode() []byte {
 	}
 	for _, dir := range b.CordonedDirs {
 		v = appendString(v, 21, dir)
+	}
+	if b.Sick != "" {
+		v = appendString(v, 30, string(b.Sick))
 	}
 	return v
 }
@@ -152,8 +155,9 @@ func decodeBroker(v []byte, rev int64) (b Broker, err error) {
 	err = decode(v, into{
 		1: &b.ID, 2: &b.Rack, 3: endpoints, 4: &b.Incarnation, 5: &b.Epoch,
 		6: &b.Fenced, 7: &b.Leaving, 8: &b.Unclean, 9: &b.Alone, 10: &b.InterBroker,
-		20: &b.Dirs, 21: &b.CordonedDirs,
+		20: &b.Dirs, 21: &b.CordonedDirs, 30: (*string)(&b.Sick),
 	})
+	b.Leaving = b.Leaving && !b.Sick.Stalls()
 	if b.Epoch == 0 {
 		b.Epoch = rev
 	}

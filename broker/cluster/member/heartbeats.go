@@ -12,6 +12,7 @@ import (
 
 	"blumfeld/controller/liveness"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/sickness"
 )
 
 // ErrNoController means that the metadata store has no leader at the moment, or that this broker does not know the leader's address.
@@ -37,6 +38,8 @@ type HeartbeatOptions struct {
 	Applied  func() *metadata.Image // the metadata that the partitions have; nil before they are open
 	FullDir  func() string          // the path of a directory whose disk is full, or ""
 	Logger   *slog.Logger
+
+	Report func() *sickness.Report // can be nil
 }
 
 // Heartbeats tells the active controller that a broker is alive. The first heartbeats ask the controller to keep the broker fenced.
@@ -44,6 +47,7 @@ type Heartbeats struct {
 	opts     HeartbeatOptions
 	replaced bool // the controller does not know this registration any more; used by Run only
 	full     bool // a disk is full, so other brokers must replace this broker; used by Run only
+	unjudged bool // the active controller is of an older version; used by Run only
 
 	ready    atomic.Bool // all partitions are open, so the controller can unfence this broker
 	leaving  atomic.Bool // the broker wants to stop
@@ -93,15 +97,22 @@ func (h *Heartbeats) next() liveness.Heartbeat {
 		h.checkDisks()
 	}
 	beat := liveness.Heartbeat{ID: h.opts.NodeID, Epoch: h.opts.Epoch, Fence: !ready, Leave: h.leaving.Load(), Full: h.full}
+	if h.opts.Report != nil {
+		beat.Report = h.opts.Report()
+	}
 	if image := h.opts.Applied(); image != nil {
 		beat.Revision = image.Revision()
 		beat.Fence = beat.Fence || h.wantsReplacement() && sharesPartition(image, beat.ID)
+		if me, _ := image.Broker(beat.ID); h.unjudged && me.Sick != "" { // such a controller removes a mark only when it fences
+			beat.Fence = true
+		}
 	}
 	return beat
 }
 
 // heard takes the result of a heartbeat, and returns the pause before the next one.
 func (h *Heartbeats) heard(reply liveness.Reply, err error) time.Duration {
+	h.unjudged = err == nil && !reply.Judged
 	if !errors.Is(err, ErrNoController) {
 		unknown := errors.Is(err, kerr.StaleBrokerEpoch) || errors.Is(err, kerr.BrokerIDNotRegistered)
 		switch {

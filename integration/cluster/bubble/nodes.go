@@ -25,6 +25,7 @@ import (
 
 	"blumfeld/broker"
 	"blumfeld/broker/config"
+	"blumfeld/broker/network"
 	"blumfeld/controller/store"
 	"blumfeld/integration/cluster"
 	"blumfeld/integration/memnet"
@@ -85,6 +86,8 @@ type node struct {
 	skew       time.Duration // of its clock
 	own        *store.Mem    // the metadata of a node that is alone, and has not begun the joined cluster
 	*process                 // the latest one
+
+	filter func(network.Network) network.Network // nil without a firewall
 }
 
 // process is one call of broker.Run.
@@ -196,6 +199,9 @@ func (m *machines) launch(i int) {
 	p := &process{host: m.net.Host(ip(i)), member: m.quorum.newMember(i), log: new(logBuffer), cancel: cancel, ended: make(chan struct{})}
 	c := m.config(i)
 	c.Network, c.Logger = p.host, slog.New(slog.NewTextHandler(p.log, nil))
+	if filter := m.node[i].filter; filter != nil {
+		c.Network = filter(c.Network)
+	}
 	c.ConsolePassword = func() (string, error) { return ConsolePassword, nil }
 	c.Ready = func(broker.Started) { p.ready.Store(true) }
 	c.OpenStore = func(ctx context.Context, _ string, _ int32, _ *slog.Logger) (store.Store, error) {

@@ -1,0 +1,37 @@
+package api
+
+import (
+	"slices"
+
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/sickness"
+)
+
+// Deviation: Metadata keeps clients away from a broker that runs but cannot do its work.
+
+// disowns reports whether this broker must name itself neither as a broker nor as a leader. It cannot learn its successors, so the client
+// has to ask another broker.
+func (d *Deps) disowns(id int32) bool { return id == d.NodeID && d.Partitions.Outdated() }
+
+// shunned reports whether clients have no reason to talk to a broker whose answers may hang.
+func shunned(image *metadata.Image, b metadata.Broker) bool {
+	if !b.Sick.Stalls() || image.ControllerID() == b.ID {
+		return false
+	}
+	for t := range image.Topics() {
+		if slices.ContainsFunc(t.Partitions, func(p metadata.PartitionState) bool { return p.Leader == b.ID }) {
+			return false
+		}
+	}
+	return true
+}
+
+func sickView(image *metadata.Image) sickness.View {
+	v := sickness.View{Revision: image.Revision(), Sick: make(map[int32]sickness.Kind)}
+	for _, b := range image.Brokers() {
+		if b.Sick != "" {
+			v.Sick[b.ID] = b.Sick
+		}
+	}
+	return v
+}

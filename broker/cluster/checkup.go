@@ -1,0 +1,162 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/broker/peer"
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/backoff"
+	"blumfeld/internal/sickness"
+)
+
+// The times between two looks. A single node has nobody to hand over to, so it need not wake up often.
+const (
+	closeLook = 500 * time.Millisecond
+	usualLook = time.Second
+	loneLook  = 5 * time.Second
+)
+
+// checkup is what the looks of a broker at itself share with its heartbeats and its readiness.
+type checkup struct {
+	conduct       atomic.Pointer[sickness.Conduct] // nil before the first look
+	heard, survey atomic.Bool                      // a heartbeat was answered since the last look; the last answer
+}
+
+func (c *checkup) report() *sickness.Report {
+	if conduct := c.conduct.Load(); conduct != nil {
+		return &conduct.Report
+	}
+	return new(sickness.Report)
+}
+
+// ready returns why the broker cannot do its work, or nil.
+func (c *checkup) ready() error {
+	if conduct := c.conduct.Load(); conduct != nil && conduct.Sick != "" {
+		return errors.New("the broker cannot do its work: " + conduct.Sick.Text())
+	}
+	return nil
+}
+
+// examine collects the signs for sickness.Self, and acts on its decisions. It must never wait for a disk, a partition or another node.
+func (m *Member) examine(b Broker, alone func() bool) {
+	var self sickness.Self
+	var last sickness.Conduct
+	var unheard time.Duration
+	probes := probes{m: m, running: make(map[int32]*probe)}
+	for pause := usualLook; backoff.Sleep(m.ctx, pause); {
+		image, applied := m.controller.Image(), b.Set.Image()
+		if applied == nil { // it still opens its logs
+			continue
+		}
+		if unheard += pause; m.checkup.heard.Swap(false) {
+			unheard = 0
+		}
+		me, _ := image.Broker(m.id)
+		dir, busy := b.Dirs.Hanging(pause)
+		signs := sickness.Signs{
+			Passed: pause, DiskHangs: dir != "", Doubts: b.Replication != nil && b.Replication.Unanswered(), Confirmed: b.Set.Current(),
+			Heard: unheard < m.Contact().Lasts, Survey: m.checkup.survey.Load(), Marked: me.Sick, Known: image.Revision(), Applied: applied.Revision(),
+		}
+		signs.Probes, signs.StoreFails = probes.results()
+		c := self.Look(signs)
+		m.checkup.conduct.Store(&c)
+		b.Set.Outdate(c.Outdated)
+		probes.keep(image, c.Probe && !alone())
+		if c.Dismiss != sickness.Nobody {
+			b.Server.Dismiss(c.Dismiss == sickness.Everybody)
+		}
+		switch {
+		case c.Sick == last.Sick:
+		case c.Sick == "":
+			m.opts.Logger.Info("this broker can do its work again")
+		default:
+			m.opts.Logger.Warn("this broker cannot do its work, and other brokers take it over where they can: "+c.Sick.Text(),
+				"dir", dir, "unreached", c.Report.Unreached)
+		}
+		switch last = c; {
+		case c.Probe || busy:
+			pause = closeLook
+		case alone():
+			pause = loneLook
+		default:
+			pause = usualLook
+		}
+	}
+}
+
+// probes asks the other brokers and the metadata store again and again, while something seems wrong.
+type probes struct {
+	m       *Member
+	running map[int32]*probe // by broker; the own id stands for the store
+}
+
+type probe struct {
+	stop context.CancelFunc
+	last atomic.Pointer[sickness.Probe]
+}
+
+func (ps probes) results() (brokers []sickness.Probe, storeFails bool) {
+	for id, p := range ps.running {
+		switch last := p.last.Load(); {
+		case last == nil:
+		case id == ps.m.id:
+			storeFails = !last.Answered
+		default:
+			brokers = append(brokers, *last)
+		}
+	}
+	return brokers, storeFails
+}
+
+// keep starts and ends probes, so that all brokers that are not fenced have one, or none.
+func (ps probes) keep(image *metadata.Image, wanted bool) {
+	needs := func(id int32) bool { return wanted && (id == ps.m.id || image.Active(id)) }
+	for id, p := range ps.running {
+		if !needs(id) {
+			p.stop()
+			delete(ps.running, id)
+		}
+	}
+	for _, b := range image.Brokers() {
+		if needs(b.ID) && ps.running[b.ID] == nil {
+			ctx, stop := context.WithCancel(ps.m.ctx)
+			p := &probe{stop: stop}
+			ps.running[b.ID] = p
+			ps.m.working.Go(func() { ps.repeat(ctx, b.ID, p) })
+		}
+	}
+}
+
+func (ps probes) repeat(ctx context.Context, id int32, p *probe) {
+	other := ps.m.Peers().Broker(id)
+	defer other.Close()
+	for again := true; again; again = backoff.Sleep(ctx, closeLook) {
+		p.last.Store(ps.ask(ctx, id, other))
+	}
+}
+
+func (ps probes) ask(ctx context.Context, id int32, other *peer.Peer) *sickness.Probe {
+	ctx, cancel := context.WithTimeout(ctx, sickness.ProbeTime)
+	defer cancel()
+	if id == ps.m.id {
+		return &sickness.Probe{Answered: ps.m.Sync(ctx) == nil}
+	}
+	req := kmsg.NewPtrDescribeClusterRequest()
+	sickness.Ask(req)
+	answer, err := other.Do(ctx, req, 0)
+	if err != nil {
+		return &sickness.Probe{Broker: id, Refused: errors.Is(err, syscall.ECONNREFUSED)}
+	}
+	defer answer.Release()
+	resp := answer.Body.(*kmsg.DescribeClusterResponse)
+	view, _ := sickness.Told(resp)
+	listed := slices.ContainsFunc(resp.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.NodeID == ps.m.id })
+	return &sickness.Probe{Broker: id, Answered: true, Revision: view.Revision, Replaced: !listed || view.Sick[ps.m.id].Stalls()}
+}
