@@ -14,6 +14,7 @@ const thinkTime = 10 * time.Second
 type adviser struct {
 	*world
 	since time.Time // of the last remedy that was new
+	began time.Time // of the check, or of the last start or repair that was new
 	tried map[string]time.Time
 }
 
@@ -45,7 +46,7 @@ func (a *adviser) follow(s status) {
 				stopped = append(except(stopped, n), n)
 			case c.Action == "repair":
 				if a.repair(n) {
-					a.since, a.Advice = time.Now(), append(a.Advice, f.Kind+": repair")
+					a.since, a.began, a.Advice = time.Now(), time.Now(), append(a.Advice, f.Kind+": repair")
 				}
 			case best == nil || a.tried[c.String()].Before(a.tried[best.String()]):
 				best, reason = &c, f
@@ -53,8 +54,14 @@ func (a *adviser) follow(s status) {
 		}
 	}
 	a.revive(stopped...)
-	if best != nil && time.Since(a.since) > thinkTime && a.due(best.String()) {
-		a.carryOut(reason, *best)
+	if best == nil || time.Since(a.began) < thinkTime {
+		return
+	}
+	for _, c := range reason.Commands { // each topic has an election of its own
+		elections := slices.Contains(c.Args, "elect") && slices.Contains(best.Args, "elect") && slices.Equal(c.IfGone, best.IfGone)
+		if (elections || c.String() == best.String()) && a.due(c.String()) {
+			a.carryOut(reason, c)
+		}
 	}
 }
 
@@ -97,6 +104,7 @@ func (a *adviser) mayReturn(id int) bool {
 
 // revive starts the nodes that do not run. If one has ended with a remedy, it follows that.
 func (a *adviser) revive(nodes ...*node) {
+	before := a.since
 	nodes = filter(nodes, func(n *node) bool { return !n.running() && a.due(fmt.Sprint("start ", n)) })
 	for _, n := range nodes {
 		if words := n.lastWords(); words != "" {
@@ -108,11 +116,14 @@ func (a *adviser) revive(nodes ...*node) {
 		}
 	}
 	_ = a.start(nodes...) // the next status tells
+	if a.since != before {
+		a.began = time.Now()
+	}
 }
 
 func (a *adviser) carryOut(f finding, c command) {
 	a.logf("following %v", c)
-	a.Advice, a.receipts = append(a.Advice, f.Kind+": "+c.Action), nil
+	a.Advice, a.receipts = append(a.Advice, f.Kind+": "+c.verb()), nil
 	var err error
 	switch n := a.member(c.Node); c.Action {
 	case "run":
@@ -131,8 +142,9 @@ func (a *adviser) carryOut(f finding, c command) {
 	default:
 		a.fail(fmt.Errorf("law (d): the status advises the unknown action %q", c.Action))
 	}
+	// Giving up a machine excuses nothing further: its records were excused with its disk.
 	if c.LosesRecords && err == nil {
-		a.load.accept(f.Subjects)
-		a.rewound = true
+		a.load.accept(filter(f.Subjects, c.names))
+		a.lostLast = true
 	}
 }

@@ -4,11 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
-	"blumfeld/integration/txncheck"
 	"blumfeld/integration/wait"
 )
 
@@ -19,7 +17,7 @@ const lieTime = 45 * time.Second
 func (w *world) check() {
 	w.endOutsiders()
 	var (
-		advice = adviser{world: w, since: time.Now(), tried: make(map[string]time.Time)}
+		advice = adviser{world: w, since: time.Now(), began: time.Now(), tried: make(map[string]time.Time)}
 		lies   []time.Time
 	)
 	try := func() error {
@@ -82,7 +80,7 @@ func (w *world) serves() (*reading, error) {
 	}
 	w.load.registered = 0
 	if err := w.round(longRound); err != nil {
-		if w.rewound { // all logs of a topic can be destroyed; if not, the audit misses their records
+		if w.lostLast { // all logs of a topic can be destroyed; if not, the audit misses their records
 			_ = w.ask("topic", "create", "--if-not-exists", transacted+":2")
 			_ = w.ask("topic", "add-partitions", transacted, "2", "--total")
 		}
@@ -109,9 +107,12 @@ func (w *world) audit(s status, r *reading) {
 	})
 	w.logf("records: %+v", w.Fates)
 	w.must(err)
-	for _, a := range txncheck.Check(&r.txns) {
-		if !w.rewound || !slices.Contains([]txncheck.Kind{txncheck.Torn, txncheck.LostWrite}, a.Kind) {
-			w.fail(fmt.Errorf("law (c): %v", a))
-		}
+	if w.lostLast {
+		w.doubts.markers = len(r.txns.Txns)
 	}
+	if w.lostLast || w.lostMetadata {
+		w.doubts.parts = len(r.txns.Txns)
+	}
+	w.lostLast, w.lostMetadata = false, false
+	w.must(w.doubts.judge(&r.txns))
 }

@@ -54,7 +54,7 @@ func (w *world) replaceDisk(n *node, with string) error {
 	left := w.holdings(filter(w.nodes, func(n *node) bool { return !n.gone })...)
 	w.load.destroyed(had, left)
 	for number := range had {
-		w.rewound = w.rewound || !n.forced && len(left[number]) == 0
+		w.lostLast = w.lostLast || !n.forced && len(left[number]) == 0
 	}
 	return err
 }

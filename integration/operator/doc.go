@@ -9,5 +9,5 @@
 //
 // It must not know the inside of a broker. It has what an operator has: the commands, the output of the nodes, clients, and the files.
 //
-// script.go, generate.go and ledger.go are pure. actions.go has the table of actions, and check.go follows the status.
+// script.go, generate.go, ledger.go and doubts.go are pure. actions.go has the table of actions, and check.go follows the status.
 package operator

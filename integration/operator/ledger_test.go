@@ -69,3 +69,21 @@ func TestSplit(t *testing.T) {
 		}
 	}
 }
+
+func TestDoubts(t *testing.T) {
+	// Transaction 0 is aborted, but the marker of transaction 1 commits it. Transaction 2 has vanished.
+	var tp txncheck.TP
+	writes, records := []txncheck.Write{{To: tp}}, []txncheck.Record{{}, {Offset: 1, Txn: 1}}
+	h := &txncheck.History{
+		Txns: []txncheck.Txn{{Writes: writes, Outcome: txncheck.Aborted}, {Writes: writes, Outcome: txncheck.Committed}, {Writes: writes, Outcome: txncheck.Committed}},
+		Log: map[txncheck.TP][]txncheck.Entry{tp: {{Record: records[0], Transactional: true}, {Record: records[1], Transactional: true},
+			{Record: txncheck.Record{Offset: 2}, Control: txncheck.CommitMarker}}},
+		Visible: map[txncheck.TP][]txncheck.Record{tp: records},
+		Ends:    map[txncheck.TP]txncheck.End{tp: {LastStable: 3, HighWatermark: 3}},
+	}
+	for d, want := range map[doubts]string{{parts: 3}: "aborted read", {parts: 2, markers: 2}: "lost write", {parts: 3, markers: 1}: "<nil>"} {
+		if got := fmt.Sprint(d.judge(h)); !strings.Contains(got, want) {
+			t.Errorf("%+v: got %s, want %s", d, got, want)
+		}
+	}
+}

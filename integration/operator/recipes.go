@@ -63,7 +63,7 @@ func (w *world) halt() {
 	w.endOutsiders()
 	w.repair(w.nodes...)
 	w.stopAll(w.members()...)
-	w.rewound = true
+	w.lostMetadata = true
 }
 
 // rebuild destroys the metadata of all nodes, and runs restore or recover on one.

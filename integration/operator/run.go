@@ -67,7 +67,9 @@ type world struct {
 
 	load     load
 	receipts []receipt // since the operator last changed something
-	rewound  bool      // the markers or the decision of a transaction may be destroyed
+	// Since the last audit, the last copy of a record or the newest metadata may have been destroyed.
+	lostLast, lostMetadata bool
+	doubts                 doubts
 }
 
 // Run runs a history, and tells the journal what happens.

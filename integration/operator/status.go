@@ -66,6 +66,19 @@ func (c command) String() string {
 	return "<" + text + ">"
 }
 
+// verb returns the command without its operands.
+func (c command) verb() string {
+	if len(c.Args) == 0 {
+		return c.Action
+	}
+	return except(c.Args, "cluster")[0]
+}
+
+// names reports whether the command is for a partition or its topic.
+func (c command) names(partition string) bool {
+	return slices.Contains(c.Args, partition) || slices.Contains(c.Args, partition[:max(strings.LastIndex(partition, "-"), 0)])
+}
+
 // unfinished returns what the cluster has begun, and must finish by itself.
 func (s status) unfinished() []finding {
 	return filter(s.Notes, func(f finding) bool { return f.Kind == "moving" || f.Kind == "draining" })

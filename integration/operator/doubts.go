@@ -1,0 +1,40 @@
+package operator
+
+import (
+	"fmt"
+	"slices"
+
+	"blumfeld/integration/txncheck"
+)
+
+// doubts has the numbers of the transactions that had begun before the operator destroyed something. No cluster can keep them whole.
+type doubts struct {
+	parts   int // may lack records, or the decision to commit
+	markers int // may lack a marker; then, as in Kafka, they end like the next transaction of their producer
+}
+
+// judge returns the first anomaly that no doubt explains.
+func (d doubts) judge(h *txncheck.History) error {
+	for _, a := range txncheck.Check(h) {
+		var txn int
+		_, err := fmt.Sscanf(a.Text, "transaction %d", &txn)
+		switch {
+		case err == nil && txn < d.parts && (a.Kind == txncheck.Torn || a.Kind == txncheck.LostWrite):
+		case err == nil && txn < d.markers && a.Kind == txncheck.AbortedRead && lacksMarker(h, txn):
+		default:
+			return fmt.Errorf("law (c): %v", a)
+		}
+	}
+	return nil
+}
+
+// lacksMarker relies on the load, whose transactions follow each other, with one record in each partition.
+func lacksMarker(h *txncheck.History, txn int) bool {
+	for _, log := range h.Log {
+		i := slices.IndexFunc(log, func(e txncheck.Entry) bool { return e.Control == txncheck.NoControl && e.Txn == txn })
+		if i >= 0 && i+1 < len(log) && log[i+1].Control == txncheck.NoControl {
+			return true
+		}
+	}
+	return false
+}
