@@ -66,6 +66,7 @@ func (r *controllerRole) serveVoters(s *http.Server) {
 
 // openStore opens this node's voter. It waits until enough voters run.
 func (r *controllerRole) openStore(ctx context.Context, o VoterOptions) (_ Voter, err error) {
+	o.ElectionTimeout = electionTimeout(r.opts.Values)
 	// The store closes both servers.
 	o.Serve = r.serveVoters
 	o.ServeClients = func(s ConnServer) { r.serving.Go(func() { s.Serve(r.listener.Nodes()) }) }

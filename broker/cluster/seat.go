@@ -112,6 +112,7 @@ func (s *seat) openVoter(ctx context.Context) error {
 		Serve:        func(server *http.Server) { s.entrance.serve(&s.entrance.raft, server) },
 		ServeClients: func(server ConnServer) { s.entrance.serve(&s.entrance.store, server) },
 	}
+	o.ElectionTimeout = electionTimeout(s.opts.Values)
 	if known, _ := s.keyring.Me(); s.isOnlyVoter() && known != s.opts.Join.Self.Of(known) {
 		// The list in the metadata can change only after the store is open. It will get a higher revision than this one.
 		moved := s.opts.Join.Self.Of(known)

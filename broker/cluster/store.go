@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"time"
 
 	"blumfeld/broker/config"
 	"blumfeld/controller/store"
@@ -62,6 +63,8 @@ type managedVoter interface {
 type VoterOptions struct {
 	ClusterStoreOptions
 	Dir string
+	// ElectionTimeout is how long the voter bears with a silent leader.
+	ElectionTimeout time.Duration
 	// Managed means that the cluster chooses its voters. Voters is then the list in the metadata, and VotersRevision is its revision. An
 	// empty disk never creates a cluster, and the disk of a removed voter is emptied and gives store.ErrRemoved.
 	Managed        bool
@@ -75,6 +78,11 @@ type VoterOptions struct {
 	Moved func(list []config.Voter)
 	// ClusterID returns the cluster id in the log directories, or "" if they have none yet.
 	ClusterID func() string
+}
+
+// electionTimeout is the longer of Kafka's two timeouts, because raft has one for both purposes.
+func electionTimeout(v config.Values) time.Duration {
+	return config.Millis(max(config.ControllerQuorumFetchTimeoutMs.Of(v), config.ControllerQuorumElectionTimeoutMs.Of(v), 1))
 }
 
 // ConnServer serves the connections of a listener until the listener is closed.

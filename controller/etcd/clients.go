@@ -96,7 +96,7 @@ func (c *clients) try(ctx context.Context, attempt func(context.Context) error) 
 		return status.Error(codes.Unavailable, "the voter stops")
 	}
 	defer leave()
-	ctx, cancel := c.s.attemptContext(ctx, attemptTimeout+2*c.s.opts.Election)
+	ctx, cancel := c.s.attemptContext(ctx, c.s.opts.attemptTime())
 	defer cancel()
 	err = attempt(ctx)
 	if errors.Is(err, servererrors.ErrNoSpace) {

@@ -73,6 +73,8 @@
 // member that will be the next leader. The voter becomes a candidate, votes for itself, and leads within a millisecond. So its
 // ticks can be long.
 //
+// With several voters, only a silent leader costs the timeout: see followLeader and the type `vacancy`.
+//
 // # At most once
 //
 // A single voter either commits a transaction, or its process ends. Its callers wait for the result. They repeat a transaction

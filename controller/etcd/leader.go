@@ -85,6 +85,7 @@ func (s *Store) followLeader() {
 	var dead types.ID
 	var deadTerm uint64
 	var attempts int
+	var vacant vacancy
 	for {
 		changed := false
 		select {
@@ -96,8 +97,8 @@ func (s *Store) followLeader() {
 			default:
 			}
 		case gone := <-s.peers.gone:
-			if term := raft.Status().GetTerm(); s.server.Leader() == gone && raft.ForgetLeader(s.life) == nil {
-				dead, deadTerm, attempts = gone, term, campaigns
+			if now := raft.Status(); now.Lead == uint64(gone) && raft.ForgetLeader(s.life) == nil {
+				dead, deadTerm, attempts = gone, now.GetTerm(), campaigns
 				turn := 0
 				for _, m := range votingMembers(s.server) {
 					if m.ID != dead && nodeOf(m.Name) < s.opts.NodeID {
@@ -119,6 +120,10 @@ func (s *Store) followLeader() {
 		if now := s.server.Leader(); changed || now != leader {
 			leader, since = now, time.Now()
 			s.leadership.current.Swap(newReign()).end()
+			vacant = vacancy{}
+		}
+		if leader == 0 {
+			s.campaignIfDue(&vacant)
 		}
 		switch {
 		case leader == 0 && !reported && time.Since(since) > leaderlessNotice:

@@ -31,10 +31,14 @@ type Options struct {
 	// QuotaBytes is the largest size of the database file; 0: 4 GiB.
 	QuotaBytes int64
 
-	// Tick and Election are raft's heartbeat interval and election timeout. 0 selects the defaults. For a single voter the
-	// defaults are 100 ms and 1 s, because a single voter does not wait for an election. For several voters they are 75 ms and
-	// 300 ms. Ticks are most of an idle voter's CPU time, and only a silent leader needs the timeout; see followLeader.
+	// Tick is raft's heartbeat interval, and Election is the pause between the campaigns of a voter without a leader. 0 selects the
+	// defaults: 100 ms and 1 s for a single voter, which waits for no election, and otherwise 75 ms and 300 ms. Ticks are most of an idle
+	// voter's CPU time, but older versions give up a leader after 300 ms.
 	Tick, Election time.Duration
+
+	// Silence is how long one of several voters bears with a silent leader, but at least Election; 0: 2 s. etcd sends no heartbeat during
+	// an fsync. A leader whose process has ended does not get this time; see followLeader.
+	Silence time.Duration
 
 	// Voters lists all members of a cluster, including this member. A new cluster needs the same list on all members. Later the disk has
 	// the list, and Voters only says where a voter may have moved. Without a list, this member is a single voter.
@@ -99,7 +103,9 @@ func (o *Options) setDefaults() error {
 	if o.several() {
 		o.Tick = cmp.Or(o.Tick, 75*time.Millisecond)
 		o.Election = cmp.Or(o.Election, 300*time.Millisecond)
-		o.voteWait = cmp.Or(o.voteWait, voteWaitElections*o.Election)
+		o.Silence = max(minElectionTicks*o.Tick, min(cmp.Or(o.Silence, 2*time.Second), maxSilence))
+		// A running voter shows its log when it gives up its leader: after twice the silence at most, of which the restart has taken a part.
+		o.voteWait = cmp.Or(o.voteWait, max(voteWaitElections*o.Election, 2*o.Silence-time.Second))
 		voters, err := sortedVoters(o.Voters)
 		switch {
 		case err != nil:
@@ -117,14 +123,26 @@ func (o *Options) setDefaults() error {
 	o.Tick = cmp.Or(o.Tick, 100*time.Millisecond)
 	o.Election = cmp.Or(o.Election, time.Second)
 	o.PeerURL = cmp.Or(o.PeerURL, "http://127.0.0.1:9093")
-	if o.Tick < time.Millisecond || o.Election < 2*o.Tick {
-		return fmt.Errorf("metadata store: the election timeout of %v must be at least two ticks of %v", o.Election, o.Tick)
+	if o.Tick < time.Millisecond || o.electionTicks() < minElectionTicks {
+		return fmt.Errorf("metadata store: the election timeout of %v must be at least %d ticks of %v", o.Election, minElectionTicks, o.Tick)
 	}
 	if o.OnFatal == nil {
 		o.OnFatal = func(reason error) { o.Logger.Error("the node ends", "err", reason) }
 	}
 	return nil
 }
+
+// The limits that etcd's package embed sets for the election timeout.
+const (
+	minElectionTicks = 5
+	maxSilence       = 50 * time.Second
+)
+
+// electionTicks is raft's election timeout.
+func (o *Options) electionTicks() int { return int(max(o.Election, o.Silence) / o.Tick) }
+
+// attemptTime limits one attempt of a call. It outlasts a stall that the leader survives.
+func (o *Options) attemptTime() time.Duration { return max(attemptTimeout, o.Silence) + 2*o.Election }
 
 // several reports whether the member belongs to a cluster that has several voters, or can get them while it runs.
 func (o *Options) several() bool { return o.Managed || len(o.Voters) > 0 }
@@ -187,7 +205,7 @@ func (o *Options) serverConfig(lg *zap.Logger, name string, from *origin) (confi
 		NewCluster:              true,         // only used if there is no log yet, and a member that joins has one: see roster
 		PeerTLSInfo:             etcdtransport.TLSInfo{LocalAddr: mute},
 		TickMs:                  uint(o.Tick / time.Millisecond),
-		ElectionTicks:           int(o.Election / o.Tick),
+		ElectionTicks:           o.electionTicks(),
 		PreVote:                 true,
 		StrictReconfigCheck:     false, // see Store.admit
 		MaxLearners:             maxLearners,

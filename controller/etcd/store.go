@@ -18,8 +18,8 @@ import (
 	"blumfeld/internal/backoff"
 )
 
-// Each attempt of a call has a timeout, because a leader that has failed never answers. The timeout is attemptTimeout plus two
-// election timeouts. The pauses are between two attempts.
+// Each attempt of a call has a timeout, because a leader that has failed never answers: see Options.attemptTime.
+// The pauses are between two attempts.
 const (
 	attemptTimeout = 2 * time.Second
 	minRetryPause  = time.Millisecond
@@ -29,7 +29,7 @@ const (
 // retry calls the function `attempt` until `attempt` succeeds, until ctx ends, or until `attempt` returns an error that
 // another attempt cannot avoid. Attempts must be idempotent.
 func (s *Store) retry(ctx context.Context, attempt func(ctx context.Context) error) error {
-	return s.retryIf(ctx, attemptTimeout+2*s.opts.Election, func(error) bool { return true }, attempt)
+	return s.retryIf(ctx, s.opts.attemptTime(), func(error) bool { return true }, attempt)
 }
 
 // retryIf works like the method `retry`, but it repeats a failed attempt only if may(err) is true for the attempt's error.
