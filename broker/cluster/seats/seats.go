@@ -1,7 +1,7 @@
 // Package seats owns the choice of the voters of a joined cluster. It must not know clocks, connections or the metadata store.
 //
 // A cluster has one voter until it has three brokers, and then three. Two voters tolerate no failure, so there are two only on the way
-// from one voter to another, or if a drain has left only two brokers.
+// to one or three.
 package seats
 
 import (
@@ -48,6 +48,14 @@ func Next(nodes []Node) (step Step, ok bool) {
 			others = fill(others, spare, wanted)
 		}
 		return Step{Remove: []int32{leaver.ID}, Voters: ids(others)}, true
+	}
+	if len(listed) == 2 && len(filter(nodes, func(n Node) bool { return !n.Draining })) < wanted {
+		slices.SortFunc(listed, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
+		for i, keeper := range listed {
+			if other := listed[1-i]; keeper.Voting && keeper.Up && !keeper.Draining && (other.Up || !other.Voting) {
+				return Step{Remove: []int32{other.ID}, Voters: []int32{keeper.ID}}, true
+			}
+		}
 	}
 	size := len(listed)
 	switch {
