@@ -40,6 +40,8 @@ type Config struct {
 	ForceVoter func(context.Context, ForceOptions) (kept string, err error)
 	// OpenRemote opens the metadata store of a node that is only a broker. It waits until a controller answers.
 	OpenRemote func(context.Context, ClusterStoreOptions) (ClusterStore, error)
+	// Agree lets a member of a joined cluster compare its JoinOptions.Gift with those of the others, before PrepareStore. It can be nil.
+	Agree func(ctx context.Context, s store.Store, gifts func(context.Context) [][]byte) error
 	// PrepareStore gets the metadata store before the node reads it. It can be nil.
 	PrepareStore func(context.Context, store.Store) error
 	Join         JoinOptions

@@ -213,6 +213,9 @@ func (n *node) openFiles(ctx context.Context) (err error) {
 	if err := n.dirs.CheckMetadata(ctx, n.store); err != nil {
 		return err
 	}
+	if err := n.agree(ctx); err != nil {
+		return err
+	}
 	if n.PrepareStore != nil {
 		if err := n.PrepareStore(ctx, n.store); err != nil {
 			return err

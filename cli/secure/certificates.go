@@ -48,6 +48,9 @@ func (s *Site) loadAuthority(now time.Time) (err error) {
 		if s.authority, err = certs.NewAuthority("Blumfeld authority of "+now.UTC().Format(time.RFC3339), now, authorityLife); err != nil {
 			return err
 		}
+		if err := s.write(newAuthorityFile, ""); err != nil {
+			return err
+		}
 		return s.write(authorityFile, s.authority.KeyPEM()+s.authority.CertificatePEM())
 	}
 	if err != nil {
@@ -58,6 +61,9 @@ func (s *Site) loadAuthority(now time.Time) (err error) {
 
 // renew issues the broker's certificate, unless the present one has the right issuer and names, and time left. A running broker follows the file.
 func (s *Site) renew(now time.Time) error {
+	s.mu.Lock()
+	authority := s.authority
+	s.mu.Unlock()
 	hosts := s.hosts()
 	if old, err := s.readPair(brokerFile); err == nil {
 		c := old.Certificate
@@ -66,11 +72,11 @@ func (s *Site) renew(now time.Time) error {
 			has = append(has, ip.String())
 		}
 		slices.Sort(has)
-		if slices.Equal(has, hosts) && now.After(c.NotBefore) && now.Add(renewBefore).Before(c.NotAfter) && c.CheckSignatureFrom(s.authority.Certificate) == nil {
+		if slices.Equal(has, hosts) && now.After(c.NotBefore) && now.Add(renewBefore).Before(c.NotAfter) && c.CheckSignatureFrom(authority.Certificate) == nil {
 			return nil
 		}
 	}
-	pair, err := s.authority.Issue("Blumfeld broker", hosts, now, certificateLife)
+	pair, err := authority.Issue("Blumfeld broker", hosts, now, certificateLife)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"time"
 
 	"blumfeld/broker/config"
 	"blumfeld/logstore/vfs"
@@ -18,42 +19,88 @@ import (
 type gift struct {
 	Authority string `json:"authority"` // with its key
 	Password  string `json:"password"`
+	// Tentative is true while the node may still give up this authority for that of another member.
+	Tentative bool `json:"tentative,omitempty"`
+}
+
+func parseGift(data []byte) (g gift, err error) {
+	if err = json.Unmarshal(data, &g); err == nil {
+		_, err = tls.X509KeyPair([]byte(g.Authority), []byte(g.Authority))
+	}
+	if err != nil {
+		return g, fmt.Errorf("the authority for clients that the cluster has sent: %w", err)
+	}
+	return g, nil
+}
+
+func (s *Site) own() gift {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return gift{s.authority.KeyPEM() + s.authority.CertificatePEM(), s.password, s.newAuthority}
 }
 
 // gift is broker.JoinOptions.Gift.
-func (s *Site) gift() ([]byte, error) {
-	return json.Marshal(gift{s.authority.KeyPEM() + s.authority.CertificatePEM(), s.password})
-}
+func (s *Site) gift() ([]byte, error) { return json.Marshal(s.own()) }
 
 // Receive returns broker.JoinOptions.Receive. It writes the files that Open would otherwise create.
 func Receive(v config.Values, files vfs.FS, logger *slog.Logger) func([]byte) error {
-	return func(data []byte) (err error) {
-		var g gift
-		if err = json.Unmarshal(data, &g); err == nil {
-			_, err = tls.X509KeyPair([]byte(g.Authority), []byte(g.Authority))
-		}
+	return func(data []byte) error {
+		g, err := parseGift(data)
 		if err != nil {
-			return fmt.Errorf("the authority for clients that the cluster has sent: %w", err)
+			return err
 		}
-		s := &Site{Values: v, files: files, logger: logger, password: g.Password}
+		s := &Site{Values: v, files: files, logger: logger}
 		if s.dir, err = filepath.Abs(v.MetadataDir()); err != nil {
 			return err
 		}
 		if err := s.createFolders(); err != nil {
 			return err
 		}
-		if err := s.write(authorityFile, g.Authority); err != nil {
+		if err := s.take(g); err != nil {
 			return err
 		}
-		if s.authority, err = s.readPair(authorityFile); err != nil {
-			return err
-		}
-		if err := os.Remove(s.path(newAdminFile)); err != nil && !errors.Is(err, fs.ErrNotExist) { // of a start that has failed
-			return err
-		}
-		if err := s.files.SyncDir(s.path(ownFolder)); err != nil {
-			return err
-		}
-		return s.writeFirstClientFiles()
+		return s.settle() // after a start that has failed
 	}
+}
+
+// take writes the password last. So after a crash the next start still sees that it needs the gift.
+func (s *Site) take(g gift) error {
+	if err := s.write(authorityFile, g.Authority); err != nil {
+		return err
+	}
+	authority, err := s.readPair(authorityFile)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	s.authority, s.password = authority, g.Password
+	s.mu.Unlock()
+	return s.writeFirstClientFiles()
+}
+
+// adopt is `take` for a site that has its certificate already.
+func (s *Site) adopt(g gift) error {
+	own := s.own()
+	s.logger.Warn("this broker takes the files for clients from another member", "authority", g.Authority != own.Authority, "password", g.Password != own.Password)
+	if err := s.take(g); err != nil {
+		return err
+	}
+	return s.renew(time.Now())
+}
+
+// settle notes that the authority and the password are those of the cluster.
+func (s *Site) settle() error {
+	for _, name := range []string{newAdminFile, newAuthorityFile} {
+		err := os.Remove(s.path(name))
+		if err == nil {
+			err = s.files.SyncDir(s.path(ownFolder))
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.newAdmin, s.newAuthority = false, false
+	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"blumfeld/broker"
@@ -27,11 +28,12 @@ import (
 //
 // Each file is replaced as a whole, and a start creates those that are missing. So the next start completes one that has crashed.
 const (
-	ownFolder     = "secure"
-	lockFile      = ownFolder + "/.lock"
-	authorityFile = ownFolder + "/authority.pem" // with its key
-	brokerFile    = ownFolder + "/broker.pem"    // with its key
-	newAdminFile  = ownFolder + "/new-admin"     // exists until the metadata has the password in javaFile
+	ownFolder        = "secure"
+	lockFile         = ownFolder + "/.lock"
+	authorityFile    = ownFolder + "/authority.pem" // with its key
+	brokerFile       = ownFolder + "/broker.pem"    // with its key
+	newAdminFile     = ownFolder + "/new-admin"     // exists until the metadata has the password in javaFile
+	newAuthorityFile = ownFolder + "/new-authority" // exists until it is certain that the cluster has no other
 
 	clientFolder = "client"
 	caFile       = clientFolder + "/ca.pem"
@@ -44,14 +46,16 @@ type Site struct {
 	// Values are those of the properties, with the user admin.
 	Values config.Values
 
-	dir       string // absolute, because clients run elsewhere
-	files     vfs.FS // for what package os lacks
-	logger    *slog.Logger
-	lock      io.Closer
-	authority certs.Pair
-	password  string
-	newAdmin  bool
-	stop      func()
+	dir    string // absolute, because clients run elsewhere
+	files  vfs.FS // for what package os lacks
+	logger *slog.Logger
+	lock   io.Closer
+	stop   func()
+
+	mu                     sync.Mutex // only the start changes these fields, so it reads them without the lock
+	authority              certs.Pair
+	password               string
+	newAdmin, newAuthority bool
 }
 
 // Open creates the files that a broker with the properties of Complete lacks, and keeps its certificate valid until Close.
@@ -98,6 +102,7 @@ func (s *Site) open(p config.Properties) (err error) {
 	if err := s.loadAuthority(time.Now()); err != nil {
 		return err
 	}
+	s.newAuthority = exists(s.path(newAuthorityFile))
 	if err := s.renew(time.Now()); err != nil {
 		return err
 	}
@@ -134,16 +139,12 @@ func (s *Site) Close() {
 // Configure returns c with the values of the site. Before it calls Ready, the broker completes the files for clients.
 func (s *Site) Configure(c broker.Config) broker.Config {
 	ready := c.Ready
-	c.Values, c.Join.Gift = s.Values, s.gift
+	c.Values, c.Join.Gift, c.Agree = s.Values, s.gift, s.agree
 	if s.newAdmin {
 		c.PrepareStore = s.forgetAdmin
 	}
 	c.Ready = func(started broker.Started) {
-		err := s.writeClientFiles(started.Address)
-		if s.newAdmin {
-			err = errors.Join(err, os.Remove(s.path(newAdminFile)), s.files.SyncDir(s.path(ownFolder)))
-		}
-		if err != nil {
+		if err := errors.Join(s.writeClientFiles(started.Address), s.settle()); err != nil {
 			s.logger.Error("cannot update the files of --secure", "err", err)
 		}
 		ready(started)
@@ -154,6 +155,9 @@ func (s *Site) Configure(c broker.Config) broker.Config {
 // forgetAdmin lets the new password replace an older one. That can come from a backup or an import, or from anybody who has reached the
 // broker while it was open.
 func (s *Site) forgetAdmin(ctx context.Context, st store.Store) error {
+	if !s.newAdmin { // a member has agreed with the others
+		return nil
+	}
 	if empty, err := metadata.IsEmpty(ctx, st); empty || err != nil {
 		return err
 	}

@@ -1,0 +1,18 @@
+package broker
+
+import (
+	"context"
+
+	"blumfeld/broker/join"
+)
+
+// agree runs Config.Agree on a member of a joined cluster.
+func (n *node) agree(ctx context.Context) error {
+	if n.Agree == nil || n.keyring == nil || n.cluster.Alone() {
+		return nil
+	}
+	if err := n.Agree(ctx, n.store, join.Upkeep{Keyring: n.keyring, Network: n.Network, Logger: n.Logger}.Gifts); err != nil {
+		return err
+	}
+	return n.certificates.Check(n.Values) // so the first client gets the new certificate
+}

@@ -1,0 +1,97 @@
+package secure
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"blumfeld/controller/metadata"
+	"blumfeld/controller/store"
+	"blumfeld/security/sasl"
+)
+
+// chosenKey has the hash of the authority that has won when members made theirs at the same time. The secrets stay out of the metadata,
+// and so out of backups. The key is not below metadata.Prefix, so older versions do not see it.
+const chosenKey = "secure/authority"
+
+// agree is broker.Config.Agree. It gives all members one authority and one password:
+//
+//   - A member with a new authority takes that of the others. If they have none, the first to write chosenKey keeps its own.
+//   - A member whose password the metadata refuses takes the files of one whose password it accepts.
+//   - A new password that remains replaces the one in the metadata.
+func (s *Site) agree(ctx context.Context, st store.Store, ask func(context.Context) [][]byte) error {
+	for {
+		done, err := s.tryToAgree(ctx, st, ask)
+		if err != nil {
+			return fmt.Errorf("--secure: %w", err)
+		}
+		if done {
+			return s.settle()
+		}
+	}
+}
+
+// tryToAgree returns false if another member has changed the metadata meanwhile.
+func (s *Site) tryToAgree(ctx context.Context, st store.Store, ask func(context.Context) [][]byte) (bool, error) {
+	chosen, err := readKey(ctx, st, chosenKey)
+	if err != nil {
+		return false, err
+	}
+	user, err := readKey(ctx, st, metadata.UserKey(admin))
+	if err != nil {
+		return false, err
+	}
+	logsIn := func(g gift) bool { return metadata.HasPassword(user.Value, sasl.SHA512, g.Password) }
+	own := s.own()
+	if own.Tentative || !s.newAdmin && !logsIn(own) {
+		var others []gift
+		for _, data := range ask(ctx) {
+			if g, err := parseGift(data); err == nil && (!g.Tentative || bytes.Equal(g.hash(), chosen.Value)) {
+				others = append(others, g)
+			}
+		}
+		if i := slices.IndexFunc(others, logsIn); i >= 0 {
+			return true, s.adopt(others[i])
+		}
+		if own.Tentative && len(others) > 0 {
+			if err := s.adopt(gift{Authority: others[0].Authority, Password: own.Password}); err != nil {
+				return false, err
+			}
+		}
+	}
+	var ops []store.Op
+	if own.Tentative {
+		ops = append(ops, store.Put(chosenKey, s.own().hash()))
+	}
+	if s.newAdmin && !logsIn(own) {
+		first, err := s.Values.FirstUsers()
+		if err != nil {
+			return false, err
+		}
+		ops = append(ops, store.Put(metadata.UserKey(admin), metadata.EncodeUser(first[admin])), store.Put(metadata.FirstUserKey(admin), nil))
+	}
+	if len(ops) == 0 {
+		return true, nil
+	}
+	_, ok, err := st.Txn(ctx, []store.Cond{store.IfRevision(chosenKey, chosen.ModRevision), store.IfRevision(metadata.UserKey(admin), user.ModRevision)}, ops)
+	if ok && s.newAdmin {
+		s.logger.Warn("the user admin has a new password", "file", s.path(javaFile))
+	}
+	return ok, err
+}
+
+func (g gift) hash() []byte {
+	sum := sha256.Sum256([]byte(g.Authority))
+	return sum[:]
+}
+
+// readKey returns the zero value for a key that does not exist.
+func readKey(ctx context.Context, st store.Store, key string) (store.KV, error) {
+	kvs, _, err := st.Range(ctx, key)
+	if len(kvs) == 0 || kvs[0].Key != key {
+		return store.KV{}, err
+	}
+	return kvs[0], err
+}
