@@ -87,7 +87,9 @@ func (s *Spread) cluster(leaving []int32) (c placement.Cluster) {
 	targets, arriving := make(map[Place][]int32), make(map[int32]int64)
 	for _, m := range s.Running {
 		if m.ToDir == "" {
-			targets[m.Place] = m.To
+			// The cluster gives up a target that leaves, and keeps an old replica instead.
+			to := append(except(m.To, except(leaving, m.From)), except(m.From, m.To)...)
+			targets[m.Place] = to[:min(len(to), len(m.To))]
 		}
 		for _, id := range m.adding() {
 			arriving[id] += (m.Bytes - m.Copied) / int64(len(m.adding()))

@@ -43,11 +43,15 @@ func (c *Client) PlanDrain(ctx context.Context, broker int32) ([]Move, error) {
 
 // PlanDrain is Client.PlanDrain for known facts. The brokers that drain already need room too.
 func (s *Spread) PlanDrain(broker int32) ([]Move, error) {
-	if _, err := s.Node(broker); err != nil {
+	n, err := s.Node(broker)
+	if err != nil {
 		return nil, err
 	}
 	refuse := func(format string, args ...any) ([]Move, error) {
 		return nil, errorf(kerr.InvalidReplicaAssignment, "broker %d cannot be drained: %s", broker, fmt.Sprintf(format, args...))
+	}
+	if n.Port < 0 {
+		return refuse("the rebuilt metadata waits for its logs; start it, or give up its records with blumfeld cluster unregister %d", broker)
 	}
 	c := s.cluster(append([]int32{broker}, s.Draining...))
 	if !slices.ContainsFunc(c.Hosts, func(h placement.Host) bool { return h.Role == placement.Open }) {
@@ -59,10 +63,13 @@ func (s *Spread) PlanDrain(broker int32) ([]Move, error) {
 		l := c.Loads[slices.IndexFunc(c.Loads, func(l placement.Load) bool { return l.Topic == p.Topic && l.Number == p.Number })]
 		free := slices.DeleteFunc(slices.Clone(c.Hosts), func(h placement.Host) bool { return h.Role != placement.Open || slices.Contains(p.Replicas, h.ID) })
 		switch {
+		case l.Freedom == placement.Pinned && slices.ContainsFunc(s.Nodes, func(n *Node) bool { return n.Port < 0 }):
+			return refuse("%s-%d has no leader, and the rebuilt metadata waits for the logs of other brokers; see blumfeld cluster status", p.Topic, p.Number)
 		case l.Freedom == placement.Pinned:
 			return refuse("%s-%d has no leader to copy from; start one of its brokers, or delete the topic", p.Topic, p.Number)
 		case len(free) < len(p.Replicas)-len(except(p.Replicas, append([]int32{broker}, s.Draining...))):
-			return refuse("%s-%d needs %d brokers for its replicas, and too few others are up and take replicas", p.Topic, p.Number, len(p.Replicas))
+			return refuse("%s-%d needs %d brokers for its replicas, and too few others are up and take replicas; add a broker, or keep fewer "+
+				"replicas with blumfeld cluster move --replicas", p.Topic, p.Number, len(p.Replicas))
 		}
 		return refuse("the disks of the other brokers have no room for %s, such as %s-%d", somePartitions(len(stuck)), p.Topic, p.Number)
 	}

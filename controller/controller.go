@@ -93,7 +93,8 @@ type Controller struct {
 	term  atomic.Pointer[Term] // the current term if this broker is the active controller, otherwise nil
 	terms atomic.Int64         // see Terms
 
-	startedInNewest bool // Start has found the newest format
+	started         time.Time // when Start has reached the store
+	startedInNewest bool      // Start has found the newest format
 }
 
 // New returns a Controller with an empty Image at revision 0. Start reads the metadata.
@@ -148,6 +149,7 @@ func (c *Controller) Start(ctx context.Context) error {
 			return err
 		}
 	}
+	c.started = c.opts.Now()
 	c.startedInNewest = r.Image().Format() >= metadata.NewestFormat
 	if c.follower != nil {
 		c.follower.start(ctx, r)

@@ -77,6 +77,14 @@ func (c *Controller) Active() bool {
 // StartMoves writes moves. It leaves out a move that would touch a user's reassignment, take away a replica that is in sync, or add one on a
 // broker that takes none.
 func (c *Controller) StartMoves(ctx context.Context, moves []Move) error {
+	return c.writeMoves(ctx, moves, true)
+}
+
+func (c *Controller) writeMoves(ctx context.Context, moves []Move, own bool) error {
+	election := ElectOnline
+	if own {
+		election = ElectPreferred
+	}
 	return c.inTerm(ctx, len(moves), func(img *metadata.Image, i int) *change {
 		m := moves[i]
 		t, ok := img.TopicByID(m.Topic)
@@ -85,13 +93,13 @@ func (c *Controller) StartMoves(ctx context.Context, moves []Move) error {
 		}
 		p := t.Partitions[m.Partition]
 		added := without(m.Replicas, func(id int32) bool { return slices.Contains(p.Replicas, id) })
-		if p.ModRevision != m.Revision || p.Damaged || p.Leader == metadata.NoLeader || p.Reassigning() && !p.Automatic ||
+		if p.ModRevision != m.Revision || p.Damaged || p.Leader == metadata.NoLeader || p.Reassigning() && p.Automatic != own ||
 			!allFunc(p.ISR, func(id int32) bool { return slices.Contains(m.Replicas, id) }) ||
 			!allFunc(added, func(id int32) bool { return img.Active(id) && img.TakesReplicas(id) }) {
 			return nil
 		}
 		next, changed := changePartition(p, partitionChange{
-			reassign: &reassignment{m.Replicas, m.Adding, m.Removing, true}, election: ElectPreferred, eligible: img.Active, minInsync: minInsync(img, t),
+			reassign: &reassignment{m.Replicas, m.Adding, m.Removing, own}, election: election, eligible: img.Active, minInsync: minInsync(img, t),
 		})
 		if !changed {
 			return nil

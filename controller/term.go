@@ -30,6 +30,8 @@ type Term struct {
 
 	wake chan struct{} // has a value if the tracker has new actions
 
+	silence silence // belongs to the goroutine that calls KeepSilence
+
 	// Only the goroutine that calls Work uses these fields.
 	swept      bool            // sweep has succeeded
 	settled    []int64         // ModRevisions of the brokers at the last scan that changed no partition; nil: a scan is necessary

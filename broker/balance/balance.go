@@ -2,7 +2,8 @@
 // share. It decides when, asks package placement what, and lets the controller write it. It must not know logs or clients.
 //
 // All that matters is in the metadata: a running move is a reassignment with the flag Automatic, from which the leaders also know that they must
-// throttle it. So a new active controller just goes on. It loses only clocks, which makes it wait longer, and sizes, for which it asks again.
+// throttle it. So a new active controller just goes on. It inherits for how long brokers are dead. It loses other clocks, which makes it wait
+// longer, and sizes, for which it asks again.
 package balance
 
 import (
@@ -91,6 +92,15 @@ func (b *Balancer) Step(ctx context.Context) (pause time.Duration, err error) {
 	if !b.Controller.Active() {
 		return time.Second, nil
 	}
+	img := b.Controller.Image()
+	next, unkept := b.Controller.KeepSilence(ctx, b.Values.Balance(img.BrokerConfigs(""), img.Joined()).RepairAfter)
+	if pause, err = b.move(ctx); next > 0 {
+		pause = min(pause, next)
+	}
+	return pause, errors.Join(unkept, err)
+}
+
+func (b *Balancer) move(ctx context.Context) (pause time.Duration, err error) {
 	v := b.look()
 	if v.img.Format() < metadata.Format4 || !v.Automatic && len(v.draining) == 0 && len(v.own) == 0 {
 		b.sizes = sizes{}
@@ -98,6 +108,10 @@ func (b *Balancer) Step(ctx context.Context) (pause time.Duration, err error) {
 	}
 	if b.sizes.due(v) {
 		b.sizes.measure(ctx, b.Describe, v)
+	}
+	if moves := v.redirections(&b.sizes, v.inTheWay); len(moves) > 0 {
+		b.Logger.Warn("the cluster changes moves of users that cannot end, because they hold up a drain or a repair", "partitions", len(moves))
+		return time.Second, b.Controller.AmendMoves(ctx, moves)
 	}
 	moves := b.decide(v)
 	if len(moves) > 0 && !b.sizes.at.Equal(v.now) { // only fresh numbers show whether there is room
@@ -117,7 +131,7 @@ func (b *Balancer) Step(ctx context.Context) (pause time.Duration, err error) {
 
 // decide returns the next moves. Those that cannot wait begin beside the others, so that no batch for balance delays a repair.
 func (b *Balancer) decide(v *view) []controller.Move {
-	if moves := v.redirections(&b.sizes); len(moves) > 0 {
+	if moves := v.redirections(&b.sizes, v.own); len(moves) > 0 {
 		return moves
 	}
 	v.stuck = nil

@@ -23,6 +23,7 @@ import (
 type fixture struct {
 	*testing.T
 	c       *controller.Controller
+	start   func() *controller.Controller
 	term    *controller.Term
 	b       *Balancer
 	seconds atomic.Int64
@@ -36,9 +37,13 @@ func newFixture(t *testing.T, brokers int32, automatic bool) *fixture {
 	values, _, err := config.Parse(config.Properties{"blumfeld.balance.enable": fmt.Sprint(automatic), "blumfeld.repair.after.ms": "300000"})
 	f.must(err)
 	cluster := &controller.ClusterOptions{Voters: []metadata.Voter{{NodeID: 1}}, SessionTimeout: 10 * time.Second}
-	f.c = controller.New(s, controller.Options{NodeID: 1, MinInsyncReplicas: 2, Cluster: cluster, Now: now})
-	f.must(f.c.Start(t.Context()))
-	t.Cleanup(f.c.Close)
+	f.start = func() *controller.Controller {
+		c := controller.New(s, controller.Options{NodeID: 1, MinInsyncReplicas: 2, Cluster: cluster, Now: now})
+		f.must(c.Start(t.Context()))
+		t.Cleanup(c.Close)
+		return c
+	}
+	f.c = f.start()
 	cond, op := f.image().SetFormat(metadata.Format4)
 	_, _, err = s.Txn(t.Context(), []store.Cond{cond}, []store.Op{op})
 	f.must(err)
@@ -175,4 +180,79 @@ func TestTargetHasTimeToOpenItsLog(t *testing.T) {
 	f.wantAdding("the move is new", 2)
 	f.pass(patience)
 	f.wantAdding("the log is still missing")
+}
+
+func TestMoveOfAUserInTheWay(t *testing.T) {
+	for name, c := range map[string]struct {
+		to, isr   []int32
+		dead      int32
+		drain     string
+		automatic bool
+		want      []int32
+	}{
+		"nothing must leave":        {to: []int32{1, 4}, dead: 4, want: []int32{1, 2, 4}},
+		"the dead target drains":    {to: []int32{1, 4}, dead: 4, drain: "4", want: []int32{1, 2}},
+		"the target is overdue":     {to: []int32{1, 4}, dead: 4, automatic: true, want: []int32{1, 2}},
+		"the source drains":         {to: []int32{1, 4}, dead: 4, drain: "2", want: []int32{1, 2, 3}},
+		"the move can still end":    {to: []int32{1, 4}, dead: 2, drain: "2", want: []int32{1, 2, 4}},
+		"a dead replica would stay": {to: []int32{2, 4}, isr: []int32{1, 4}, dead: 2, drain: "2", want: []int32{1, 4}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, 4, c.automatic)
+			f.create("t", 1, 1, 2)
+			errs, _ := f.c.AlterPartitionReassignments(t.Context(), []controller.Reassignment{{TopicPartition: controller.TopicPartition{Topic: "t"}, Replicas: c.to}}, true)
+			f.must(errs[0])
+			f.kill(c.dead, 20*time.Second)
+			if c.isr != nil {
+				_, err := f.c.AlterPartition(t.Context(), f.topic().ID, 0, f.topic().Partitions[0], c.isr, nil)
+				f.must(err)
+			}
+			f.drain(c.drain)
+			f.pass(6 * time.Minute)
+			if p := f.topic().Partitions[0]; !slices.Equal(slices.Sorted(slices.Values(p.Replicas)), c.want) {
+				t.Errorf("the partition is %+v, want the replicas %v", p, c.want)
+			}
+		})
+	}
+}
+
+func (f *fixture) newTerm() {
+	var err error
+	f.term, err = f.c.BeginTerm(f.Context())
+	f.must(err)
+	f.b = New(f.b.Options)
+}
+
+func TestDeadTimeSurvivesTerms(t *testing.T) {
+	f := newFixture(t, 3, true)
+	f.create("t", 1, 1, 2)
+	terms := func(n int) {
+		for range n {
+			f.newTerm()
+			f.pass(30 * time.Second)
+		}
+	}
+	f.kill(2, 4*time.Minute)
+	f.dead = nil
+	f.pass(3 * time.Second)
+	f.kill(2, 20*time.Second)
+	terms(4)
+	f.seconds.Add(3600)
+	terms(4)
+	f.wantAdding("neither an earlier death nor the hour without a controller counts")
+	terms(5)
+	f.wantAdding("the terms add up", 3)
+}
+
+func TestDeadBrokerHasTimeAfterAColdStart(t *testing.T) {
+	f := newFixture(t, 3, true)
+	f.create("t", 1, 1, 2)
+	f.kill(2, 290*time.Second)
+	f.c = f.start()
+	f.b.Controller = f.c
+	f.newTerm()
+	f.pass(4 * time.Minute)
+	f.wantAdding("the cluster has just started")
+	f.pass(2 * time.Minute)
+	f.wantAdding("the broker has not started with it", 3)
 }

@@ -29,13 +29,14 @@ type view struct {
 	missing []int32        // the dead ones among them that do not drain, and can be replaced
 	leaving map[int32]bool // those whose replicas must go
 
-	own     []partition // with a move of the cluster's own
-	needy   bool        // a partition must grow or leave a broker
-	urgent  int         // the moves for this that are still copying
-	held    bool        // one of them is younger than holdTime
-	moving  bool        // any move runs, also a user's
-	awaited bool        // a broker with replicas is down, and may be back soon
-	lagging bool        // a replica on an active broker is out of sync
+	own      []partition // with a move of the cluster's own
+	inTheWay []partition // with a move of a user, and a replica that must go
+	needy    bool        // a partition must grow or leave a broker
+	urgent   int         // the moves for this that are still copying
+	held     bool        // one of them is younger than holdTime
+	moving   bool        // any move runs, also a user's
+	awaited  bool        // a broker with replicas is down, and may be back soon
+	lagging  bool        // a replica on an active broker is out of sync
 
 	stuck []placement.Partition // see placement.Balance
 }
@@ -46,7 +47,7 @@ type partition struct {
 	number int32
 }
 
-// arrival is a replica that a move of the cluster's own adds.
+// arrival is a replica that a move adds.
 type arrival struct {
 	topic             [16]byte
 	partition, broker int32
@@ -92,9 +93,9 @@ func (b *Balancer) look() *view {
 	for p := range v.partitions() {
 		if p.Automatic {
 			v.own = append(v.own, p)
-			for _, id := range p.Adding {
-				v.began[p.arrival(id)] = cmp.Or(b.began[p.arrival(id)], now)
-			}
+		}
+		for _, id := range p.Adding {
+			v.began[p.arrival(id)] = cmp.Or(b.began[p.arrival(id)], now)
 		}
 	}
 	b.began = v.began
@@ -158,6 +159,9 @@ func (v *view) judgePartitions() {
 		v.needy = v.needy || len(p.Replicas) < v.factor(p) || slices.ContainsFunc(p.Replicas, leaves)
 		if p.Leader == metadata.NoLeader {
 			continue
+		}
+		if p.Reassigning() && !p.Automatic && slices.ContainsFunc(p.Replicas, leaves) {
+			v.inTheWay = append(v.inTheWay, p)
 		}
 		v.moving = v.moving || p.Reassigning()
 		v.lagging = v.lagging || len(p.ISR) < len(p.Replicas) && slices.ContainsFunc(p.Replicas, func(id int32) bool { return v.img.Active(id) && !p.inSync(id) })
@@ -277,17 +281,26 @@ func (v *view) lost(s *sizes, p partition, id int32) bool {
 	return down && v.now.Sub(since) >= min(patience, v.RepairAfter) || v.leaving[id] || opened && s.lacks(id, place{p.topic.Name, p.number})
 }
 
-// redirections returns the changes of the cluster's own moves that cannot end as they were planned.
-func (v *view) redirections(s *sizes) (moves []controller.Move) {
-	for _, p := range v.own {
+// redirections returns the changes of those moves that cannot end as they were planned.
+func (v *view) redirections(s *sizes, moving []partition) (moves []controller.Move) {
+	for _, p := range moving {
 		if p.Leader == metadata.NoLeader || p.Damaged { // any replica may be the one that has the records
 			continue
 		}
 		lost := slices.DeleteFunc(except(p.Adding, p.ISR), func(id int32) bool { return !v.lost(s, p, id) })
+		arrived := len(except(p.Adding, p.ISR)) == 0
+		if !p.Automatic && len(lost) == 0 && !arrived { // it may still end as the user wants
+			continue
+		}
+		gone := func(id int32) bool { return v.leaving[id] && !v.img.Active(id) }
+		if !p.Automatic && arrived && len(p.Removing) == 0 && slices.ContainsFunc(p.Replicas, gone) { // it waits only for min.insync.replicas
+			moves = append(moves, controller.NewMove(p.topic, p.number, p.Replicas))
+			continue
+		}
 		// For each lost target an old replica stays. A replica that is gone for good leaves instead of a living one: the move might wait
 		// for it for ever.
 		rank := func(id int32) (n int) {
-			for _, goes := range []bool{v.leaving[id] && !v.img.Active(id), slices.Contains(p.Removing, id), !p.inSync(id)} {
+			for _, goes := range []bool{gone(id), slices.Contains(p.Removing, id), !p.inSync(id)} {
 				if n *= 2; !goes {
 					n++
 				}

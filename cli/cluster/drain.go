@@ -18,6 +18,8 @@ const (
 	drainGoesOn = "The cluster goes on with the drain. The same command waits for it, and --cancel keeps the broker."
 	// stallTime is how long a command waits without any move before it says why. It is longer than the pauses of the active controller.
 	stallTime = 45 * time.Second
+	// giveUpTime is how long a drain may make no progress before the command ends. The cluster itself waits up to two minutes for a move.
+	giveUpTime = 3 * time.Minute
 	// doubtTime is how long brokers may disagree about a change.
 	doubtTime = 5 * time.Second
 )
@@ -85,13 +87,22 @@ func (m *mover) drain(ctx context.Context, id int32) error {
 	if err := m.awaitDrain(ctx, id); err != nil {
 		return err
 	}
+	if ended := slices.DeleteFunc(s.Running, func(r admin.Move) bool { return !slices.Contains(slices.Concat(r.From, r.To), id) }); len(ended) > 0 && !draining {
+		if s, err = m.admin.Spread(ctx); err == nil {
+			err = m.admin.Unthrottle(ctx, admin.MovedTopics(ended), s.Running)
+		}
+		if err != nil {
+			m.Notef("An earlier move may have left its throttle, which blumfeld cluster move --follow removes: %v\n", err)
+		}
+	}
 	return printChanged(m.Call, id, "Drained and removed broker %d.\n")
 }
 
 // awaitDrain shows the progress until the cluster has removed the broker.
 func (m *mover) awaitDrain(ctx context.Context, id int32) error {
 	most, listed := 0, time.Now()
-	return m.watch(ctx, drainGoesOn, func(s *admin.Spread, idle time.Duration) (part float64, text string, err error) {
+	var progress headway
+	return m.watch(ctx, drainGoesOn, func(s *admin.Spread, _ time.Duration) (part float64, text string, err error) {
 		n, gone := s.Node(id)
 		if gone != nil {
 			return 1, "no replicas left", nil
@@ -101,20 +112,58 @@ func (m *mover) awaitDrain(ctx context.Context, id int32) error {
 		if slices.Contains(s.Draining, id) {
 			listed = time.Now()
 		}
-		switch {
+		switch idle := progress.idle(n.Replicas, s.Running); {
 		case time.Since(listed) > doubtTime:
 			err = call.Errorf(call.Failed, "somebody has cancelled the drain of broker %d", id)
 		case idle < stallTime:
-		case n.Replicas == 0:
-			text = "empty; waiting until another broker has its vote"
 		default:
 			if _, stuck := s.PlanDrain(id); stuck != nil {
 				err = call.Errorf(call.Failed, "%v", stuck).Try(drainGoesOn)
+			} else if idle >= giveUpTime {
+				err = call.Errorf(call.Failed, "the drain of broker %d makes no progress: %s", id, obstacle(s, n)).Try(drainGoesOn)
 			}
-			text += "; no move begins, see the log of the active controller"
+			text += "; " + obstacle(s, n)
 		}
 		return part, text, err
 	})
+}
+
+// headway tells whether a drain gets nearer to its end. A move that runs is not enough: it can wait for ever.
+type headway struct {
+	replicas, moves int
+	left            int64 // the fewest bytes that these moves had to copy
+	at              time.Time
+}
+
+// idle returns the time since the last progress.
+func (h *headway) idle(replicas int, moves []admin.Move) time.Duration {
+	var left int64
+	for _, m := range moves {
+		left += m.Bytes - m.Copied
+	}
+	if h.at.IsZero() || replicas != h.replicas || len(moves) != h.moves || left < h.left {
+		*h = headway{replicas, len(moves), left, time.Now()}
+	}
+	return time.Since(h.at)
+}
+
+// obstacle says why a drain that has a plan stands still.
+func obstacle(s *admin.Spread, n *admin.Node) string {
+	if n.Replicas == 0 {
+		return "it is empty, and waits until it can give up its vote"
+	}
+	for _, m := range s.Running {
+		if !slices.Contains(slices.Concat(m.From, m.To), n.ID) {
+			continue
+		}
+		for _, other := range s.Nodes {
+			if other != n && other.State != admin.Up && slices.Contains(m.To, other.ID) {
+				return fmt.Sprintf("the move of %s waits for broker %d; start it, or drain it too", place(m.Place), other.ID)
+			}
+		}
+		return fmt.Sprintf("the move of %s does not catch up; raise its throttle, or end it with blumfeld cluster move %s --cancel", place(m.Place), m.Topic)
+	}
+	return "no move begins, see the log of the active controller"
 }
 
 // watch shows a progress until `judge` returns 1 or an error. `idle` is the time since a move was seen. The cluster does the work, so watch
