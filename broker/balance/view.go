@@ -233,7 +233,7 @@ func (v *view) cluster(s *sizes, spread bool) placement.Cluster {
 		h.Room.Bytes -= arriving[r.ID]
 		if v.leaving[r.ID] {
 			h.Role = placement.Leaving
-		} else if !v.img.Active(r.ID) || !v.img.TakesReplicas(r.ID) {
+		} else if !v.img.Healthy(r.ID) || !v.img.TakesReplicas(r.ID) {
 			h.Role = placement.Closed
 		}
 		c.Hosts = append(c.Hosts, h)
@@ -264,7 +264,7 @@ func (v *view) elections() (moves []controller.Move) {
 		if p.Damaged || p.Reassigning() || p.Leader == metadata.NoLeader {
 			continue
 		}
-		if first := p.Replicas[0]; p.Leader != first && p.inSync(first) && v.img.Active(first) && !v.leaving[first] {
+		if first := p.Replicas[0]; p.Leader != first && p.inSync(first) && v.img.Healthy(first) && !v.leaving[first] {
 			moves = append(moves, controller.NewMove(p.topic, p.number, p.Replicas))
 		}
 	}

@@ -49,10 +49,11 @@ func (m *Member) examine(b Broker, alone func() bool) {
 	var self sickness.Self
 	var last sickness.Conduct
 	var unheard time.Duration
+	admitted := false
 	probes := probes{m: m, running: make(map[int32]*probe)}
 	for pause := usualLook; backoff.Sleep(m.ctx, pause); {
 		image, applied := m.controller.Image(), b.Set.Image()
-		if applied == nil { // it still opens its logs
+		if admitted = admitted || applied != nil && (applied.Active(m.id) || m.checkup.heard.Load()); !admitted { // it has no work yet
 			continue
 		}
 		if unheard += pause; m.checkup.heard.Swap(false) {

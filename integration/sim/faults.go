@@ -7,6 +7,7 @@ import (
 
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/sickness"
 )
 
 // Fault is a kind of event that disturbs the cluster.
@@ -23,6 +24,7 @@ const (
 	Away      Fault = "away"       // kill -9, and the broker returns much later
 	Hang      Fault = "hang"       // the process stands still for a while
 	Cut       Fault = "cut"        // some machines cannot reach other machines
+	Sick      Fault = "sick"       // the broker reports a disk that hangs, but goes on working: the verdict may be wrong
 	FullDisk  Fault = "full-disk"
 	Reassign  Fault = "reassign" // a partition gets other replicas
 	Delete    Fault = "delete"   // the topic is deleted, and another topic gets its name
@@ -31,7 +33,7 @@ const (
 
 // Faults returns all kinds.
 func Faults() []Fault {
-	return []Fault{Kill, PowerLoss, LostDisk, LostFiles, OldCopy, Stop, Away, Hang, Cut, FullDisk, Reassign, Delete, Clock}
+	return []Fault{Kill, PowerLoss, LostDisk, LostFiles, OldCopy, Stop, Away, Hang, Cut, FullDisk, Reassign, Delete, Clock, Sick}
 }
 
 // disturb causes one fault after the other until the time `faultsUntil`.
@@ -115,6 +117,10 @@ func (c *cluster) cause(kind Fault, n *node) {
 			c.cut(others, []int32{n.id}, both)
 		}
 		c.after(duration, c.reconnect)
+	case Sick:
+		c.note("broker %d is sick for %v", n.id, 2*duration)
+		p.symptom = sickness.DiskHangs
+		p.after(min(2*duration, c.faultsUntil-c.now), func() { p.symptom = "" })
 	case FullDisk:
 		c.note("broker %d: the disk is full for %v", n.id, duration)
 		disk := n.disk

@@ -15,6 +15,7 @@ import (
 	"blumfeld/broker/throttle"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/sickness"
 	"blumfeld/logstore"
 	"blumfeld/logstore/vfs"
 )
@@ -41,9 +42,10 @@ type node struct {
 
 // process is a run of a broker. It has the real parts of a broker, connected as in package broker.
 type process struct {
-	c    *cluster
-	node *node
-	hung time.Duration // it does nothing before this time
+	c       *cluster
+	node    *node
+	hung    time.Duration // it does nothing before this time
+	symptom sickness.Kind // for its heartbeats
 
 	dir        *logstore.Dir
 	inventory  *inventory.Inventory

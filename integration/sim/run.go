@@ -196,6 +196,11 @@ func (c *cluster) heal() {
 	}
 	var check func()
 	check = func() {
+		for _, b := range c.image().Brokers() {
+			if b.Sick != "" && c.now < c.faultsUntil+3*time.Minute { // after relapses a mark stays long
+				limit = max(limit, c.now+30*time.Second)
+			}
+		}
 		err := c.healthy(acked)
 		switch {
 		case err == nil:
