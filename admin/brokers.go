@@ -140,6 +140,9 @@ func (c *Client) LayoutOf(ctx context.Context, m *Metadata) (*Layout, error) {
 	for _, b := range m.Brokers {
 		node(b, Silent)
 	}
+	for _, b := range out.(*kmsg.DescribeClusterResponse).Brokers { // Metadata leaves out a broker that has handed over all its work
+		node(Broker{b.NodeID, b.Host, b.Port, text(b.Rack)}, Down)
+	}
 	for _, t := range m.Topics {
 		for _, p := range t.Partitions {
 			for _, id := range p.Replicas {
