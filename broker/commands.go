@@ -35,7 +35,10 @@ type ForceOptions = repair.ForceOptions
 
 // RecoverQuorum makes a stopped controller the only one; see [repair.RecoverQuorum].
 func RecoverQuorum(ctx context.Context, c Config, nodeID string, out io.Writer) error {
-	return repair.RecoverQuorum(ctx, c.repairOptions(), c.ForceVoter, nodeID, out)
+	if err := repair.RecoverQuorum(ctx, c.repairOptions(), c.ForceVoter, nodeID, out); err != nil || nodeID == "" {
+		return err
+	}
+	return c.complete().folder().MarkRecovered()
 }
 
 // AcceptLoss gives up the records that the last start of this broker has found lost; see [repair.AcceptLoss].

@@ -42,12 +42,16 @@ type JoinOptions struct {
 	Receive func([]byte) error
 }
 
-// Enter makes a node a member of the cluster at c.Join.Addresses, unless it is one. Call it before Run.
+// Enter makes a node a member of the cluster at c.Join.Addresses, unless it is one. A node whose keys are lost, damaged or outdated
+// joins again with its id and its logs. Call it before Run.
 func Enter(ctx context.Context, c Config) error {
 	c, o := c.complete(), c.Join
-	if _, joined, err := c.folder().NodeID(); joined || err != nil || len(o.Addresses) == 0 {
+	k, err := join.OpenKeyring(c.folder(), c.Now)
+	damaged := errors.Is(err, join.ErrDamaged)
+	if err != nil && !damaged || len(o.Addresses) == 0 {
 		return err
 	}
+	joined := !damaged && k.Joined()
 	if c.Values.ListsControllers() {
 		return errors.New("--join contradicts the properties, which describe a cluster with controller.quorum.voters or controller.quorum.bootstrap.servers")
 	}
@@ -61,8 +65,24 @@ func Enter(ctx context.Context, c Config) error {
 	n := join.Newcomer{
 		Folder: c.folder(), Receive: o.Receive, Patience: settings.RegistrationTimeout(c.Values), Network: c.Network, Now: c.Now, Logger: c.Logger,
 	}
-	if n.Token, err = o.Token(); err != nil {
+	if n.Token, err = o.Token(); err != nil && joined { // a member needs none
+		return nil
+	} else if err != nil {
 		return err
+	}
+	hasMetadata := c.HasVoter(logdirs.MetadataFolder(c.Values))
+	clusterID, nodeID := ownerOfLogs(c)
+	n.ClusterID, n.Addresses, n.Replaced = clusterID, o.Addresses, joined && k.Replaced()
+	if joined {
+		nodeID, _, _ = c.folder().NodeID()
+		if successors := n.Successors(ctx, k, hasMetadata); successors != nil {
+			o.Addresses, n.Replaced = successors, false
+		} else if !n.Replaced {
+			return nil
+		}
+	}
+	if joined || damaged || hasMetadata {
+		n.Stale = logdirs.MetadataFolder(c.Values)
 	}
 	bound := listeners.Bound[slices.IndexFunc(listeners.Bound, func(l config.Listener) bool { return l.Name == listeners.InterBroker })]
 	l, err := server.Bind(c.Network, bound) // a port in use must not change the cluster
@@ -80,24 +100,24 @@ func Enter(ctx context.Context, c Config) error {
 	}
 	own := peer.Address(n.Self.Host, n.Self.Port)
 	isOwn := func(address string) bool { return strings.EqualFold(address, own) }
-	n.Addresses, n.MayBegin = slices.DeleteFunc(slices.Clone(o.Addresses), isOwn), o.Shared && isOwn(o.Addresses[0])
-	switch hasMetadata := c.HasVoter(logdirs.MetadataFolder(c.Values)); {
-	case n.MayBegin && (hasMetadata || len(n.Addresses) == 0):
+	n.Addresses, n.MayBegin = slices.DeleteFunc(slices.Clone(o.Addresses), isOwn), o.Shared && isOwn(o.Addresses[0]) && !joined && !damaged
+	switch {
+	case n.MayBegin && (len(n.Addresses) == 0 || hasMetadata && (k.Signs() || !n.ClusterRuns(ctx))):
 		return nil
-	case hasMetadata:
+	case hasMetadata && clusterID == "" && !joined:
 		return fmt.Errorf("--join: %s has the data of a broker that has run alone, which cannot be merged into a cluster: "+
-			"give this node an empty directory with --log-dirs", c.Values.MetadataDir())
+			"give this node another directory with --log-dirs", c.Values.MetadataDir())
 	case len(n.Addresses) == 0:
 		return fmt.Errorf("--join %s is this node's own address: name a broker of the cluster", own)
 	}
 	if !o.OwnID {
 		n.Self.NodeID = -1
 	}
-	if clusterID, nodeID := ownerOfLogs(c); clusterID != "" {
+	if nodeID >= 0 {
 		if o.OwnID && nodeID != n.Self.NodeID {
 			return c.errOtherID(nodeID)
 		}
-		n.ClusterID, n.Self.NodeID, n.MayBegin = clusterID, nodeID, false
+		n.Self.NodeID, n.MayBegin = nodeID, false
 	}
 	err = n.Enter(ctx)
 	_, unanswered := errors.AsType[*net.OpError](err)
@@ -201,8 +221,11 @@ func Token(ctx context.Context, c Config, out io.Writer) error {
 func (c Config) withNewMetadata(ctx context.Context, out io.Writer, fill func(repair.Options) error) error {
 	c, o := c.complete(), c.repairOptions()
 	k, err := join.OpenKeyring(c.folder(), c.Now)
-	if err != nil {
+	damaged := errors.Is(err, join.ErrDamaged)
+	if err != nil && !damaged {
 		return err
+	} else if k == nil { // like a lost folder
+		k = new(join.Keyring)
 	}
 	if err := k.CheckAlone(ctx, c.Network); err != nil {
 		return fmt.Errorf("%w: start this node, and it gets the metadata from the voters; if they are lost, stop all nodes first", err)
@@ -212,7 +235,7 @@ func (c Config) withNewMetadata(ctx context.Context, out io.Writer, fill func(re
 			o.Members = append(o.Members, m.NodeID)
 		}
 	}
-	if err := fill(o); err != nil || !k.Joined() {
+	if err := fill(o); err != nil || !k.Joined() && !damaged {
 		return err
 	}
 	fmt.Fprintf(out, "this is a single node again: start it with --node-id %d and without --join\n", settings.NodeID(o.Values))

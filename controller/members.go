@@ -41,10 +41,15 @@ type Admission struct {
 	// DeadEpoch is the broker epoch of a member that has not answered at its address. A fenced member can be alive, so a node with another
 	// key and another address replaces only this one.
 	DeadEpoch int64
+	// Reached is true if the node has answered at its address. Another member that is listed there then loses only the address.
+	Reached bool
+	// Replaced is true for a disk whose id another disk has got. It gets the id back only if the cluster needs it.
+	Replaced bool
 }
 
 // AdmitMember returns the id of a node, when the Image shows its row. A node that has its row keeps its id. A node with a new key takes the
-// place of a dead member that has its address or the id that it asks for: it is that member with an empty disk.
+// place of a dead member that has its address or the id that it asks for: it is that member with an empty disk. The address alone is not
+// enough if that member has a last complete replica, because its disk can return elsewhere.
 //
 // Errors: DuplicateBrokerRegistration if that member may be alive; InvalidRequest if the node can never be admitted; RequestTimedOut.
 func (c *Controller) AdmitMember(ctx context.Context, a Admission) (id int32, err error) {
@@ -87,11 +92,22 @@ func planAdmission(img *metadata.Image, a Admission) (id int32, conds []store.Co
 	conds = append(registrations(img, []int32{node.NodeID}), store.IfRevision(metadata.MemberKey(node.NodeID), rowRev),
 		store.IfRevision(metadata.LastMemberKey, lastRev), store.IfRevision(metadata.VotersKey, votersRev))
 	ops = append(ops, store.Put(metadata.MemberKey(node.NodeID), node.Encode()), store.Put(metadata.LastMemberKey, metadata.EncodeLastMember(max(last, node.NodeID))))
-	i := slices.IndexFunc(voters, func(v metadata.Voter) bool { return v.NodeID == node.NodeID })
-	if moves := i >= 0 && voters[i] != voterOf(node); moves || !img.Joined() {
-		if voters = slices.Clone(voters); moves {
-			voters[i] = voterOf(node)
+	rows := []metadata.Member{node}
+	for _, m := range members {
+		if m.NodeID != node.NodeID && m.Host == node.Host && m.Port == node.Port {
+			_, rev := img.Member(m.NodeID)
+			rows, conds = append(rows, m.Displace()), append(conds, store.IfRevision(metadata.MemberKey(m.NodeID), rev))
+			ops = append(ops, store.Put(metadata.MemberKey(m.NodeID), m.Displace().Encode()))
 		}
+	}
+	listed := voters
+	voters = slices.Clone(voters)
+	for _, m := range rows {
+		if i := slices.IndexFunc(voters, func(v metadata.Voter) bool { return v.NodeID == m.NodeID }); i >= 0 {
+			voters[i] = voterOf(m)
+		}
+	}
+	if !slices.Equal(voters, listed) || !img.Joined() {
 		ops = append(ops, store.Put(metadata.VotersKey, metadata.EncodeVoters(voters)))
 	}
 	return node.NodeID, conds, ops, nil
@@ -102,13 +118,13 @@ func placeOf(img *metadata.Image, members []metadata.Member, a Admission) (old m
 	node := a.Node
 	sameAddress := func(m metadata.Member) bool { return m.Host == node.Host && m.Port == node.Port }
 	i := slices.IndexFunc(members, func(m metadata.Member) bool { return m.Key == node.Key })
-	if i < 0 && a.Known {
+	if _, row := img.Member(node.NodeID); i < 0 && (a.Known || a.Replaced && row == 0) {
 		return old, false, refuse(kerr.InvalidRequest, "node %d is not a member of the cluster", node.NodeID)
 	}
 	if i < 0 {
 		i = slices.IndexFunc(members, func(m metadata.Member) bool { return m.NodeID == node.NodeID || node.NodeID < 0 && sameAddress(m) })
 	}
-	if other := slices.IndexFunc(members, sameAddress); other >= 0 && other != i {
+	if other := slices.IndexFunc(members, sameAddress); other >= 0 && other != i && (!a.Reached || members[other].Key == a.Founder.Key) {
 		return old, false, refuse(kerr.InvalidRequest, "node %d has the address %s:%d", members[other].NodeID, node.Host, node.Port)
 	}
 	if i < 0 {
@@ -116,6 +132,7 @@ func placeOf(img *metadata.Image, members []metadata.Member, a Admission) (old m
 	}
 	old = members[i]
 	b, registered := img.Broker(old.NodeID)
+	_, admitted := img.Member(old.NodeID)
 	switch sameKey := old.Key == node.Key; {
 	case old.Key == a.Founder.Key && !a.Known:
 		return old, false, refuse(kerr.InvalidRequest, "node %d runs at %s:%d: give this node another id, address and directory", old.NodeID, old.Host, old.Port)
@@ -124,8 +141,29 @@ func placeOf(img *metadata.Image, members []metadata.Member, a Admission) (old m
 	case sameKey && (sameAddress(old) || old.Key == a.Founder.Key || !registered):
 	case registered && !b.Fenced, !sameKey && !sameAddress(old) && (!registered || b.Epoch != a.DeadEpoch): // or it is about to register
 		return old, false, refuse(kerr.DuplicateBrokerRegistration, "node %d runs at %s:%d", old.NodeID, old.Host, old.Port)
+	case !sameKey && node.NodeID < 0 && anyPartition(img, old.NodeID, dependsOn):
+		return old, false, nil
+	case !sameKey && a.Replaced && b.Epoch > admitted && !anyPartition(img, old.NodeID, awaitsLog):
+		return old, false, refuse(kerr.InvalidRequest, "another disk has become node %d, and no partition waits for this one", old.NodeID)
 	}
 	return old, true, nil
+}
+
+func anyPartition(img *metadata.Image, id int32, is func(metadata.PartitionState, int32) bool) bool {
+	for t := range img.Topics() {
+		if slices.ContainsFunc(t.Partitions, func(p metadata.PartitionState) bool { return is(p, id) }) {
+			return true
+		}
+	}
+	return false
+}
+
+func awaitsLog(p metadata.PartitionState, id int32) bool { return slices.Contains(p.Awaited, id) }
+
+// dependsOn reports whether a broker can have records of a partition, and no other replica is known to be complete.
+func dependsOn(p metadata.PartitionState, id int32) bool {
+	other := func(replica int32) bool { return replica != id }
+	return slices.Contains(p.Replicas, id) && !slices.Contains(p.BeganEmpty, id) && !slices.ContainsFunc(p.ISR, other) && !slices.ContainsFunc(p.ELR, other)
 }
 
 func voterOf(m metadata.Member) metadata.Voter {

@@ -78,6 +78,10 @@ func TestAdmitMember(t *testing.T) {
 		"this node moves":                 {Admission{Node: memberAt(1, 1, "x"), Known: true}, "1:1@x* 2:2@b* 3:3@c* 4:4@d"},
 		"a running member moves":          {Admission{Node: memberAt(2, 2, "x"), Known: true}, later},
 		"a move to a member's address":    {Admission{Node: memberAt(3, 3, "d"), Known: true}, never},
+		"a move to a freed address":       {Admission{Node: memberAt(4, 4, "c"), Known: true, Reached: true}, "1:1@a* 2:2@b* 3:3@node-3.address-unknown.invalid* 4:4@c"},
+		"new id at this node's address":   {Admission{Node: memberAt(5, 9, "a"), Reached: true}, never},
+		"a replaced disk is not needed":   {Admission{Node: memberAt(3, 9, "x"), DeadEpoch: 33, Replaced: true}, never},
+		"a replaced disk of a removed id": {Admission{Node: memberAt(7, 9, "x"), Replaced: true}, never},
 		"a removed node moves":            {Admission{Node: memberAt(7, 7, "x"), Known: true}, never},
 		"a replaced node moves":           {Admission{Node: memberAt(3, 9, "x"), Known: true, DeadEpoch: 33}, never},
 	} {

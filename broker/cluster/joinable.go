@@ -45,6 +45,8 @@ type Joinable struct {
 	broker    Broker
 	me        metadata.Broker // the registration, while the node is alone
 	clustered chan struct{}
+
+	recordsAddress bool // no other node can write its new address into the metadata
 }
 
 func newJoinable(n node) *Joinable {
@@ -64,7 +66,7 @@ func newJoinable(n node) *Joinable {
 	}
 	j.seat = &seat{
 		node: &j.node, keyring: k, entrance: j.entrance, store: newSwitchStore(), started: make(chan struct{}),
-		upkeep: join.Upkeep{Keyring: k, Addresses: o.Addresses, Network: n.opts.Network, Logger: n.opts.Logger},
+		upkeep: join.Upkeep{Keyring: k, Self: o.Self, Addresses: o.Addresses, Network: n.opts.Network, Logger: n.opts.Logger},
 	}
 	j.store = j.seat.store
 	if k.Joined() {
@@ -92,11 +94,8 @@ func (j *Joinable) OpenStore(ctx context.Context, dirsID func() string) (store.S
 		return nil, err
 	}
 	j.attend()
-	// The log directories are locked by now, so this is not a second process with another port.
-	if !j.seat.isOnlyVoter() && j.hasMoved() {
-		if err := j.seat.upkeep.Move(ctx, j.opts.Join.Self, settings.RegistrationTimeout(j.opts.Values)); err != nil {
-			return nil, fmt.Errorf("node %d has a new address: %w", j.id, err)
-		}
+	if err := j.arrive(ctx); err != nil {
+		return nil, err
 	}
 	return j.store, j.takeSeat(ctx)
 }
@@ -108,12 +107,6 @@ func (j *Joinable) takeSeat(ctx context.Context) error {
 		j.working.Go(func() { j.seat.keep(j.ctx) })
 	}
 	return err
-}
-
-// hasMoved reports whether the cluster knows this node under another address.
-func (j *Joinable) hasMoved() bool {
-	known, _ := j.keyring.Me()
-	return known != j.opts.Join.Self.Of(known)
 }
 
 // StartController implements Node.
@@ -128,10 +121,8 @@ func (j *Joinable) StartController(ctx context.Context, clusterID string) (*cont
 	}
 	if j.Alone() && j.opts.Join.Secret.Shared() {
 		err = j.keyring.CreateAuthority()
-	} else if !j.Alone() && j.hasMoved() { // the only voter has nobody to ask
-		known, _ := j.keyring.Me()
-		row := j.opts.Join.Self.Of(known).Row()
-		_, err = c.AdmitMember(ctx, controller.Admission{Node: row, Founder: row, Known: true})
+	} else if !j.Alone() {
+		err = j.settleAddress(ctx, c)
 	}
 	if err != nil {
 		c.Close()
@@ -292,7 +283,11 @@ func (j *Joinable) removed() error {
 	if err := j.seat.upkeep.ForgetSigner(); err != nil {
 		j.opts.Logger.Error("this node cannot delete the key of the authority", "err", err)
 	}
-	return fmt.Errorf("node %d %w: to join again, start it with an empty data directory", j.id, ErrRemoved)
+	if j.keyring.Replaced() {
+		return fmt.Errorf("node %d %w, because another disk has joined in its place. Keep this directory: if partitions wait for its logs, "+
+			"stop the other node %[1]d, and start this one again with --join and a token", j.id, ErrRemoved)
+	}
+	return fmt.Errorf("node %d %w: to join as a new broker, give it another directory with --log-dirs", j.id, ErrRemoved)
 }
 
 // Leave implements Node.

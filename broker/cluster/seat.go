@@ -83,7 +83,7 @@ func (s *seat) while(ctx context.Context, holds func() bool, attempt func(contex
 }
 
 func (s *seat) storeOptions(r join.Roster, protocol string) ClusterStoreOptions {
-	o := ClusterStoreOptions{NodeID: s.id, Logger: s.opts.Logger, Dial: s.nodeDialer(protocol).Dial, Accept: s.accept}
+	o := ClusterStoreOptions{NodeID: s.id, Logger: s.opts.Logger, Dial: s.upkeep.Redirect(s.nodeDialer(protocol).Dial), Accept: s.accept}
 	for _, v := range r.VotingMembers() {
 		o.Voters = append(o.Voters, config.Voter{NodeID: v.NodeID, Host: v.Host, Port: v.Port})
 	}
@@ -113,11 +113,6 @@ func (s *seat) openVoter(ctx context.Context) error {
 		ServeClients: func(server ConnServer) { s.entrance.serve(&s.entrance.store, server) },
 	}
 	o.ElectionTimeout = electionTimeout(s.opts.Values)
-	if known, _ := s.keyring.Me(); s.isOnlyVoter() && known != s.opts.Join.Self.Of(known) {
-		// The list in the metadata can change only after the store is open. It will get a higher revision than this one.
-		moved := s.opts.Join.Self.Of(known)
-		o.Voters, o.VotersRevision = []config.Voter{{NodeID: s.id, Host: moved.Host, Port: moved.Port}}, r.VotersRevision+1
-	}
 	return s.while(ctx, s.unchanged(r), func(ctx context.Context) error {
 		opened, err := s.opts.OpenVoter(ctx, o)
 		voter, managed := opened.(managedVoter)
@@ -274,12 +269,18 @@ func (s *seat) awaitRemoval(ctx context.Context, voter managedVoter) (remote sto
 
 const lookEvery = 2 * time.Second
 
-// announce lets the only voter tell its address to the members that are away. If it has changed, they have nobody else to ask.
+// announce lets the active controller tell its address to the members that are away. They may have nobody else to ask.
 func (s *seat) announce(ctx context.Context) {
 	away := func(m join.Member) bool { return m.NodeID != s.id && !s.controller.Image().Active(m.NodeID) }
 	for backoff.Sleep(ctx, lookEvery) {
 		if s.isOnlyVoter() && slices.ContainsFunc(s.keyring.Roster().Members, away) {
 			s.upkeep.Announce(ctx)
+		} else if s.store.Leader() == s.id {
+			for _, m := range s.keyring.Roster().Members {
+				if away(m) {
+					s.upkeep.Call(ctx, m)
+				}
+			}
 		}
 	}
 }

@@ -24,6 +24,7 @@ const (
 	keyFile       = "node.key"
 	standingFile  = "node.json"     // exists from the moment at which the node is a member
 	authorityFile = "authority.pem" // with its key; only on voters
+	recoveredFile = "recovered"     // see MarkRecovered
 	maxFile       = 4 << 20
 )
 
@@ -71,7 +72,7 @@ func (f Folder) write(name string, data []byte) error {
 }
 
 func (f Folder) damaged(name string, err error) error {
-	return fmt.Errorf("%s is damaged: %w; restore it, or join again with an empty data directory", f.path(name), err)
+	return fmt.Errorf("%s %w: %w; start this node with --join and a new token, and it keeps its id and its logs", f.path(name), ErrDamaged, err)
 }
 
 // key returns this node's key. It returns nil if there is none, unless `create` is true.
@@ -136,6 +137,7 @@ type standing struct {
 	id                     int32
 	authority, certificate *x509.Certificate
 	roster                 Roster
+	found                  map[Key]Member // at other addresses than in the roster; not stored
 }
 
 func (g grant) parse(key *ecdsa.PrivateKey) (s *standing, err error) {
@@ -176,7 +178,10 @@ func (f Folder) save(s *standing) error {
 	if err != nil {
 		return err
 	}
-	return f.write(standingFile, data)
+	if err := f.write(standingFile, data); err != nil || len(s.roster.Voters) > 1 {
+		return err
+	}
+	return f.remove(recoveredFile)
 }
 
 // NodeID returns the id that the cluster has given to this node. ok is false if the node is no member.
@@ -191,7 +196,7 @@ func (f Folder) NodeID() (id int32, ok bool, err error) {
 // Leave makes a member a single node again. It is for a node that has got new metadata, without members. It gets new keys, so that it and
 // the nodes of the old cluster do not trust each other.
 func (f Folder) Leave() error {
-	for _, name := range []string{standingFile, authorityFile, keyFile} {
+	for _, name := range []string{recoveredFile, standingFile, authorityFile, keyFile} {
 		if err := f.remove(name); err != nil {
 			return err
 		}

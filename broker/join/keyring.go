@@ -144,6 +144,7 @@ func (k *Keyring) learn(r Roster) {
 			return false
 		}
 		differs := r.differs(next.roster)
+		next.found = next.stillFound(r)
 		next.roster = r
 		return differs
 	})
@@ -163,7 +164,7 @@ func (k *Keyring) change(edit func(next *standing) (matters bool)) {
 		close(k.changed)
 		k.changed = make(chan struct{})
 		for g := range k.guests {
-			if _, ok := next.roster.byKey(g.key); !ok {
+			if !g.fits(next.roster) {
 				strangers = append(strangers, g)
 			}
 		}
@@ -174,11 +175,18 @@ func (k *Keyring) change(edit func(next *standing) (matters bool)) {
 	}
 }
 
-// guest is the socket of a member that has connected to this node.
+// guest is the socket of a member that has connected to this node, or to which Redirect has led.
 type guest struct {
 	net.Conn
 	keyring *Keyring
 	key     Key
+	listed  string // the address that was redirected; a pool must not keep the socket when this becomes another member's
+}
+
+func (g *guest) fits(r Roster) bool {
+	_, member := r.byKey(g.key)
+	owner, taken := r.at(g.listed)
+	return member && (!taken || owner.Key == g.key)
 }
 
 // Close implements net.Conn.
@@ -191,13 +199,16 @@ func (g *guest) Close() error {
 
 // Host returns a socket that is closed when the node with this certificate is removed. The caller must close it too.
 func (k *Keyring) Host(socket net.Conn, c *x509.Certificate) net.Conn {
-	g := &guest{Conn: socket, keyring: k, key: keyOf(c.PublicKey)}
+	return k.watch(&guest{Conn: socket, keyring: k, key: keyOf(c.PublicKey)})
+}
+
+func (k *Keyring) watch(g *guest) net.Conn {
 	k.mu.Lock()
 	if k.guests == nil {
 		k.guests = make(map[*guest]struct{})
 	}
 	k.guests[g] = struct{}{}
-	_, member := k.Roster().byKey(g.key) // it may have been removed since its handshake
+	member := g.fits(k.Roster()) // it may have been removed since its handshake
 	k.mu.Unlock()
 	if !member {
 		g.Close()

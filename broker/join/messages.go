@@ -35,10 +35,11 @@ const (
 )
 
 type request struct {
-	Op     string `json:"op"`
-	Secret string `json:"secret,omitempty"`
-	Self   Self   `json:"self"`
-	Dialed string `json:"dialed,omitempty"` // the host at which the newcomer reaches the node
+	Op       string `json:"op"`
+	Secret   string `json:"secret,omitempty"`
+	Self     Self   `json:"self"`
+	Dialed   string `json:"dialed,omitempty"`   // the host at which the newcomer reaches the node
+	Replaced bool   `json:"replaced,omitempty"` // see Keyring.Replaced
 	// Roster is what a member announces.
 	Roster *Roster `json:"roster,omitempty"`
 }
@@ -67,6 +68,11 @@ type response struct {
 	Roster *Roster `json:"roster,omitempty"`
 	Signer []byte  `json:"signer,omitempty"`
 	Gift   []byte  `json:"gift,omitempty"` // see Service.Gift
+
+	// See Service.meet.
+	Found   []Member `json:"found,omitempty"`
+	Follows bool     `json:"follows,omitempty"` // the node has no leader, and uses the new address of the caller
+	Doubt   string   `json:"doubt,omitempty"`   // why it does not
 }
 
 // hello is what everybody may know.
@@ -97,6 +103,9 @@ var errSilent = errors.New("it accepts a connection, but does not answer")
 
 // exchange sends one request. It returns the certificate of the other side too.
 func exchange(ctx context.Context, n network.Network, address string, settings *tls.Config, in request) (out response, _ *x509.Certificate, _ error) {
+	if (Member{Host: hostOf(address)}).Row().Displaced() {
+		return out, nil, errDisplaced
+	}
 	connecting, cancel := context.WithTimeout(ctx, connectTime)
 	defer cancel()
 	nc, err := n.Dial(connecting, "tcp", address)

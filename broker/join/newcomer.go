@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -27,6 +28,9 @@ type Newcomer struct {
 	Token     Token
 	Self      Self
 	ClusterID string // to which the node's logs belong; "" if it has none
+	// Stale is the folder of the metadata store, if the node joins again. It is set aside with the old standing, but only after the admission.
+	Stale    string
+	Replaced bool // see Keyring.Replaced
 	// MayBegin ends the attempts with ErrNoCluster if no node of a cluster answers.
 	MayBegin bool
 	// Listen opens the node's port, because the cluster checks that its address leads to it.
@@ -55,17 +59,28 @@ func (n Newcomer) Enter(ctx context.Context) error {
 	if err := n.Folder.create(); err != nil {
 		return err
 	}
-	lock, err := n.Folder.FS.Lock(n.Folder.path(lockFile))
-	if errors.Is(err, vfs.ErrLocked) {
-		return fmt.Errorf("%s is in use by another broker", n.Folder.MetadataDir)
-	} else if err != nil {
-		return err
+	locks := []string{n.Folder.path(lockFile)}
+	if n.Stale != "" { // that of the log directory, because a running member does not hold the first
+		locks = append(locks, filepath.Join(n.Folder.MetadataDir, lockFile))
 	}
-	defer lock.Close()
-	if _, joined, err := n.Folder.NodeID(); joined || err != nil { // another process has been faster
+	for _, name := range locks {
+		lock, err := n.Folder.FS.Lock(name)
+		if errors.Is(err, vfs.ErrLocked) {
+			return fmt.Errorf("%s is in use by another broker", n.Folder.MetadataDir)
+		} else if err != nil {
+			return err
+		}
+		defer lock.Close()
+	}
+	if _, joined, err := n.Folder.NodeID(); n.Stale == "" && (joined || err != nil) { // another process has been faster
 		return err
 	}
 	key, err := n.Folder.key(true)
+	if errors.Is(err, ErrDamaged) {
+		if err = n.setAside(n.Folder.path(keyFile)); err == nil {
+			key, err = n.Folder.key(true)
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -145,7 +160,7 @@ func (n Newcomer) check(h *hello, address string) error {
 	case skew.Abs() > maxSkew:
 		return fmt.Errorf("the clocks of this machine and of %s differ by %v: set them right", address, skew.Abs().Round(time.Second))
 	case n.ClusterID != "" && h.ClusterID != "" && n.ClusterID != h.ClusterID:
-		return fmt.Errorf("this node has data of the cluster %s, but %s belongs to the cluster %s: give it an empty directory with --log-dirs",
+		return fmt.Errorf("this node has data of the cluster %s, but %s belongs to the cluster %s, and they cannot be merged: give it another directory with --log-dirs",
 			n.ClusterID, address, printable(h.ClusterID))
 	}
 	return nil
@@ -176,7 +191,7 @@ func (n Newcomer) join(ctx context.Context, settings *tls.Config, key *ecdsa.Pri
 		if i > 0 && (address == asked || address == own) {
 			continue
 		}
-		out, _, err := exchange(ctx, n.Network, address, settings, request{Op: opJoin, Secret: n.Token.secret, Self: n.Self, Dialed: hostOf(address)})
+		out, _, err := exchange(ctx, n.Network, address, settings, request{Op: opJoin, Secret: n.Token.secret, Self: n.Self, Dialed: hostOf(address), Replaced: n.Replaced})
 		if err == nil {
 			return n.accept(out, key, h)
 		}
@@ -197,6 +212,13 @@ func (n Newcomer) accept(out response, key *ecdsa.PrivateKey, h *hello) error {
 	s, err := out.Grant.parse(key)
 	if err == nil && n.Receive != nil {
 		err = n.Receive(out.Gift)
+	}
+	if err == nil && n.Stale != "" {
+		stale := []string{n.Stale, n.Folder.path(recoveredFile)}
+		if old, _ := n.Folder.signer(); old != nil && !old.Certificate.Equal(s.authority) { // only voters may keep the present one
+			stale = append(stale, n.Folder.path(authorityFile))
+		}
+		err = n.setAside(stale...)
 	}
 	if err == nil {
 		err = n.Folder.remove(authorityFile) // of a cluster that this node was about to begin

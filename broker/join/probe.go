@@ -90,7 +90,7 @@ func (u Upkeep) CheckOriginal(ctx context.Context, self Self) error {
 	}
 	switch there, _ := k.probe(ctx, u.Network, known.Address()); {
 	case there.key == known.Key && there.run != k.run:
-		return fmt.Errorf("%s is a copy of the directory of node %d, which runs at %s: a new broker needs an empty directory",
+		return fmt.Errorf("%s is a copy of the directory of node %d, which runs at %s: give a new broker another directory with --log-dirs",
 			k.folder.MetadataDir, known.NodeID, known.Address())
 	case there.key != known.Key && !moved: // behind NAT that is normal
 		u.Logger.Warn("this node does not reach itself at the address that the other nodes use: if it has another one now, set advertised.listeners",

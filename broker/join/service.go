@@ -82,7 +82,11 @@ func (s *Service) answer(ctx context.Context, in request, client *x509.Certifica
 		if in.Roster != nil && len(in.Roster.VotingMembers()) > 0 && st.check(client) == nil {
 			k.learn(*in.Roster)
 		}
-		return response{Roster: &st.roster}, nil
+		if caller, ok := st.roster.byKey(keyOf(client.PublicKey)); ok && in.Self.Port != 0 {
+			s.meet(ctx, in.Self.Of(caller), &out)
+		}
+		out.Roster = &st.roster
+		return out, nil
 	}
 	member, ok := st.roster.byKey(keyOf(client.PublicKey))
 	if !ok {
@@ -90,6 +94,8 @@ func (s *Service) answer(ctx context.Context, in request, client *x509.Certifica
 	}
 	signer := k.signer.Load()
 	switch {
+	case in.Op == opGift && s.Gift != nil:
+		out.Gift, err = s.Gift()
 	case signer == nil:
 		return out, errors.New("this node is not a voter")
 	case in.Op == opRenew:
@@ -182,10 +188,14 @@ func (s *Service) admit(ctx context.Context, in request, client *x509.Certificat
 		return nil, err
 	}
 	dead, err := s.checkDead(ctx, c.Image(), node)
+	if in.Replaced && err != nil {
+		err = final{fmt.Errorf("another disk runs as node %d: stop that node first", node.NodeID)}
+	}
 	if err != nil {
 		return nil, err
 	}
-	id, err := c.AdmitMember(ctx, controller.Admission{Node: node.Row(), Founder: me.Row(), Known: !isNew, DeadEpoch: dead})
+	earlier, taken := rosterOf(c.Image()).at(node.Address())
+	id, err := c.AdmitMember(ctx, controller.Admission{Node: node.Row(), Founder: me.Row(), Known: !isNew, DeadEpoch: dead, Reached: true, Replaced: in.Replaced})
 	if refusal, ok := errors.AsType[*controller.Error](err); ok {
 		if err = errors.New(refusal.Message); refusal.Code == kerr.InvalidRequest {
 			err = final{err}
@@ -201,6 +211,10 @@ func (s *Service) admit(ctx context.Context, in request, client *x509.Certificat
 	}
 	k.Follow(c.Image())
 	s.Logger.Info("a node is admitted to the cluster", "node", id, "address", node.Address())
+	if isNew && taken && earlier.NodeID != id {
+		s.Logger.Warn("a new node has the address of a stopped one, which stays a member with its replicas: start that one at another address, "+
+			"or if its disk is lost, join with its --node-id", "node", id, "stopped", earlier.NodeID)
+	}
 	return s.grant(id, client)
 }
 
@@ -229,14 +243,17 @@ func (s *Service) checkAddresses(ctx context.Context, node, me Member, from stri
 	}
 }
 
-// checkDead returns Admission.DeadEpoch for a newcomer that asks for the id of a member.
+// checkDead returns Admission.DeadEpoch for a node that asks for the id of a member. It can be a copy with the same key.
 func (s *Service) checkDead(ctx context.Context, image *metadata.Image, node Member) (epoch int64, _ error) {
 	row, revision := image.Member(node.NodeID)
 	old := memberOf(row)
-	if revision == 0 || old.Key == node.Key {
+	if revision == 0 || old == node {
 		return 0, nil
 	}
 	if there, _ := s.Keyring.probe(ctx, s.Network, old.Address()); there.key == old.Key {
+		if caller, err := s.Keyring.probe(ctx, s.Network, node.Address()); err != nil || caller == there { // two names of one process
+			return 0, err
+		}
 		return 0, final{fmt.Errorf("node %d runs at %s: give this node another id", old.NodeID, old.Address())}
 	}
 	b, _ := image.Broker(old.NodeID)

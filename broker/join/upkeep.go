@@ -15,6 +15,7 @@ import (
 // Upkeep is what a member asks of the others.
 type Upkeep struct {
 	Keyring *Keyring
+	Self    Self
 	// Addresses are asked for the roster beside those of the members, which may have changed.
 	Addresses []string
 	Network   network.Network
@@ -100,7 +101,7 @@ func (u Upkeep) askVoters(ctx context.Context, in request) (out response, err er
 		if v.NodeID == k.standing.Load().id {
 			continue
 		}
-		if out, _, err = exchange(ctx, u.Network, v.Address(), k.ClientTLS(members), in); err == nil {
+		if out, _, err = exchange(ctx, u.Network, k.standing.Load().locate(v).Address(), k.ClientTLS(members), in); err == nil {
 			return out, nil
 		}
 		if err = fmt.Errorf("node %d: %w", v.NodeID, err); isFinal(err) {
@@ -112,33 +113,62 @@ func (u Upkeep) askVoters(ctx context.Context, in request) (out response, err er
 
 // Refresh asks all members for their rosters, and keeps the newest. It is for a node that does not reach the metadata: the voters may have
 // changed while it was away, or it was removed.
-func (u Upkeep) Refresh(ctx context.Context) { u.askMembers(ctx, request{Op: opRoster}) }
+func (u Upkeep) Refresh(ctx context.Context) { u.seek(ctx) }
+
+// seek also tells the members where this node is, and looks for them where they have been found. It returns their answers.
+func (u Upkeep) seek(ctx context.Context) map[Key]response {
+	answers, hints := u.askMembers(ctx, request{Op: opRoster, Self: u.Self}), make(map[Member]bool)
+	var finding sync.WaitGroup
+	for _, out := range answers {
+		for _, hint := range out.Found[:min(len(out.Found), len(u.Keyring.Roster().Members))] {
+			if !hints[hint] {
+				hints[hint] = true
+				finding.Go(func() { u.Keyring.find(ctx, u.Network, hint) }) // a wrong hint changes nothing
+			}
+		}
+	}
+	finding.Wait()
+	return answers
+}
+
+// Call tells a member that is away where this node is. All addresses that it knows can have changed.
+func (u Upkeep) Call(ctx context.Context, m Member) {
+	exchange(ctx, u.Network, m.Address(), u.Keyring.ClientTLS(members), request{Op: opRoster, Self: u.Self})
+}
 
 // Announce gives this node's roster to all members. It must fit into a request, like that of a cluster with one voter.
 func (u Upkeep) Announce(ctx context.Context) {
 	u.askMembers(ctx, request{Op: opRoster, Roster: new(u.Keyring.Roster())})
 }
 
-func (u Upkeep) askMembers(ctx context.Context, in request) {
+func (u Upkeep) askMembers(ctx context.Context, in request) map[Key]response {
 	k := u.Keyring
 	addresses := slices.Clone(u.Addresses)
 	for _, m := range k.Roster().Members {
 		if m.NodeID != k.standing.Load().id {
-			addresses = append(addresses, m.Address())
+			addresses = append(addresses, m.Address(), k.standing.Load().locate(m).Address())
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectTime)
 	defer cancel()
 	var asking sync.WaitGroup
+	var mu sync.Mutex
+	answers := make(map[Key]response)
 	for _, address := range slices.Compact(slices.Sorted(slices.Values(addresses))) {
 		asking.Go(func() {
-			out, _, err := exchange(ctx, u.Network, address, k.ClientTLS(members), in)
+			out, other, err := exchange(ctx, u.Network, address, k.ClientTLS(members), in)
 			if err == nil && out.Roster != nil && len(out.Roster.VotingMembers()) > 0 {
 				k.learn(*out.Roster)
+			}
+			if err == nil && !k.key.Load().PublicKey.Equal(other.PublicKey) {
+				mu.Lock()
+				defer mu.Unlock()
+				answers[keyOf(other.PublicKey)] = out
 			}
 		})
 	}
 	asking.Wait()
+	return answers
 }
 
 // Move tells the cluster this node's new address.

@@ -162,3 +162,8 @@ func (s *Security) report(address string, err error) {
 		s.Logger.Warn("this node cannot log in at another node", "listener", s.Listener, "address", address, "err", err)
 	}
 }
+
+// ConnectionState says who has answered. The connection must have TLS.
+func (c *securedConn) ConnectionState() tls.ConnectionState {
+	return c.Conn.(*tls.Conn).ConnectionState()
+}

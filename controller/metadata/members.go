@@ -24,6 +24,18 @@ type Member struct {
 	Port   int32
 }
 
+// noHost ends a name that never has an address (RFC 6761). Older versions need a distinct address for each voter.
+const noHost = ".address-unknown.invalid"
+
+// Displace returns the row of a member whose address another node has taken.
+func (m Member) Displace() Member {
+	m.Host, m.Port = "node-"+strconv.Itoa(int(m.NodeID))+noHost, 1
+	return m
+}
+
+// Displaced reports whether the row comes from Displace.
+func (m Member) Displaced() bool { return strings.HasSuffix(m.Host, noHost) }
+
 // Joined reports whether the nodes of this cluster have come with --join. It becomes true when the second node is admitted, and stays true.
 func (i *Image) Joined() bool { return i.members.Len() > 0 }
 

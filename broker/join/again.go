@@ -1,0 +1,122 @@
+package join
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"errors"
+	"io/fs"
+	"slices"
+	"sync"
+)
+
+// This file is for a node that has been a member, and must join again with its id and its logs.
+
+// ErrDamaged means that a file of the Folder cannot be parsed.
+var ErrDamaged = errors.New("is damaged")
+
+// Replaced reports whether a node with another key has got this node's id.
+func (k *Keyring) Replaced() bool {
+	s := k.standing.Load()
+	if s == nil {
+		return false
+	}
+	_, member := k.Me()
+	return !member && slices.ContainsFunc(s.roster.Members, func(m Member) bool { return m.NodeID == s.id })
+}
+
+// greeting is the hello of a node that has metadata of the newcomer's cluster.
+type greeting struct {
+	*hello
+	address string
+}
+
+// scout asks all addresses once. It does not wait for the others after an answer that is `enough`.
+func (n Newcomer) scout(ctx context.Context, addresses []string, enough func(greeting) bool) []greeting {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil
+	}
+	settings, err := unsigned(key, n.Now(), newcomers)
+	if err != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*connectTime)
+	defer cancel()
+	all := make([]greeting, len(addresses))
+	var asking sync.WaitGroup
+	for i, address := range addresses {
+		asking.Go(func() {
+			out, _, err := exchange(ctx, n.Network, address, settings, request{Op: opHello})
+			if err != nil || out.Hello == nil || out.Hello.ClusterID == "" || out.Hello.ClusterID != n.ClusterID {
+				return
+			}
+			if all[i] = (greeting{out.Hello, address}); enough(all[i]) {
+				cancel()
+			}
+		})
+	}
+	asking.Wait()
+	return slices.DeleteFunc(all, func(g greeting) bool { return g.hello == nil })
+}
+
+// ClusterRuns reports whether the cluster of this node's logs answers at one of its addresses.
+func (n Newcomer) ClusterRuns(ctx context.Context) bool {
+	return len(n.scout(ctx, n.Addresses, func(greeting) bool { return true })) > 0
+}
+
+// Successors returns the addresses at which the cluster of a member goes on with new keys, after restore or recover. It returns none while a
+// voter of the old cluster works, because then the other one is a copy.
+//
+// A token of the new cluster shows what the user wants. A shared secret does not, because each copy has it too. So it is enough only if
+// this node has no metadata to give up, and the new cluster has taken the address of a member.
+func (n Newcomer) Successors(ctx context.Context, k *Keyring, hasMetadata bool) (addresses []string) {
+	s := k.standing.Load()
+	if n.Token.shared && hasMetadata || !n.Token.shared && n.Token.names(s.authority.Raw, nil) {
+		return nil
+	}
+	asked := slices.Clone(n.Addresses)
+	for _, m := range s.roster.Members {
+		if m.NodeID != s.id {
+			asked = append(asked, m.Address())
+		}
+	}
+	works := func(g greeting) bool {
+		_, listed := s.roster.at(g.address)
+		return slices.Equal(g.Authority, s.authority.Raw) && (!listed || slices.Contains(g.Voters, g.address))
+	}
+	for _, g := range n.scout(ctx, slices.Compact(slices.Sorted(slices.Values(asked))), works) {
+		if works(g) {
+			if !n.Token.shared {
+				n.Logger.Warn("this node ignores a token with other keys, because its own cluster runs", "at", g.address)
+			}
+			return nil
+		}
+		authority, err := x509.ParseCertificate(g.Authority)
+		newer := err == nil && !authority.Equal(s.authority) && !authority.NotBefore.Before(s.authority.NotBefore)
+		if _, inPlace := s.roster.at(g.address); newer && n.Token.names(g.Authority, g.Proof) && (inPlace || !n.Token.shared) {
+			addresses = append(addresses, g.address)
+		}
+	}
+	return addresses
+}
+
+// setAside renames files and folders. It also copies the standing, which stays until its successor replaces it.
+func (n Newcomer) setAside(paths ...string) error {
+	f := n.Folder
+	suffix := n.Now().UTC().Format("_20060102T150405.000") + ".old" // the folder of a log would end with a number
+	if data, _ := f.read(standingFile); data != nil {
+		if err := f.write(standingFile+suffix, data); err != nil {
+			return err
+		}
+	}
+	for _, path := range paths {
+		if err := f.FS.Rename(path, path+suffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	n.Logger.Warn("this node joins again with its id and its logs, and sets its stale files aside", "suffix", suffix)
+	return errors.Join(f.FS.SyncDir(f.Path()), f.FS.SyncDir(f.MetadataDir))
+}
