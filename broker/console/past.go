@@ -153,9 +153,9 @@ func (e *pastEnds) put(topics []*topic, at time.Time, ends map[place]int64) {
 	}
 }
 
-// written returns a chart of the records that were written to a topic. Without a past, there is no chart.
+// written returns a chart of the records that were written to a topic. Without a past or the offsets, there is no chart.
 func (h *past) written(t *topic) *chart {
-	if h == nil {
+	if h == nil || !counted(t.Partitions) {
 		return nil
 	}
 	values, sum := make([]value, len(h.times)), int64(0)
