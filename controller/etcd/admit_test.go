@@ -47,14 +47,12 @@ func TestVoterWithEmptyDisk(t *testing.T) {
 
 	c.kill(id)
 	c.begin(id%3 + 1)()
-	opts := c.nodes[id].opts
-	opts.Dir = saved
-	if s, err := tryOpen(opts); err == nil || !strings.Contains(err.Error(), "was removed from its cluster") || !strings.Contains(err.Error(), "move the folder "+saved+" away") {
-		t.Errorf("Open with the old disk returns the error %v, want that the voter was removed, and which folder the user must move away", err)
-		if err == nil {
-			s.Close()
-		}
+	c.nodes[id].opts.Dir = saved
+	c.begin(id)()
+	if ids := memberIDs(t, c.store(id)); len(ids) != 3 || ids[old] || len(oldMembers(saved)) != 1 {
+		t.Errorf("with the old disk, the members are %v and the kept folders %v, want a new member instead of %s", ids, oldMembers(saved), old)
 	}
+	c.expect(id, "k=w")
 }
 
 // TestTwoEmptyDisks deletes the disks of two of five voters at the same time. Both must return as new members while another voter

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/etcdserver"
@@ -27,7 +26,6 @@ import (
 
 	"blumfeld/controller/store"
 	"blumfeld/internal/atomicfile"
-	"blumfeld/internal/backoff"
 )
 
 // Survivor describes the disk of a stopped voter.
@@ -54,7 +52,7 @@ const revisionGap = 1_000_000_000
 //
 // The result is a new cluster for raft and for the nodes without a voter. With etcd's ForceNewCluster it would keep its id, and nodes that
 // have seen the lost revisions would continue as if nothing had happened. The new cluster knows which one it replaces, so an old voter
-// that meets it gives up its member.
+// that meets it gives up its member, unless the old cluster still works: see succession.go.
 func Force(ctx context.Context, o ForceOptions) (kept string, err error) {
 	setSegmentSize()
 	work := filepath.Join(o.Dir, "recover-quorum")
@@ -187,6 +185,11 @@ func (o ForceOptions) build(ctx context.Context, work string, old *identity, me 
 	}
 	id := identity{Directory: crand.Text(), Voters: []Voter{me.Voter}, Revision: revision}
 	id.Origin = grownCluster(me.Voter, id.Directory)
+	for _, v := range slices.Concat(old.Voters, old.Former) {
+		if v.NodeID != me.NodeID && !listed(id.Former, v.NodeID) {
+			id.Former = append(id.Former, v)
+		}
+	}
 	id.Origin.Replaces = append(old.Origin.Replaces, old.Origin.Cluster)
 	return cmp.Or(atomicfile.SyncDir(datadir.ToSnapDir(work)), id.write(work))
 }
@@ -274,34 +277,4 @@ func cutLog(dir string, member uint64) error {
 	state.Commit = new(end.index) // etcd ignores a snapshot that is not committed
 	snapshot := &walpb.Snapshot{Index: new(applied), Term: new(end.term), ConfState: &raftpb.ConfState{Voters: []uint64{member}}}
 	return cmp.Or(w.Save(state, nil), w.SaveSnapshot(snapshot), w.Close())
-}
-
-// replacedBy reports whether one of the answers comes from a cluster that Force has made from the cluster of this disk.
-func (id *identity) replacedBy(answers map[int32]answer) bool {
-	for _, a := range answers {
-		if a.Origin != nil && slices.Contains(a.Origin.Replaces, id.Origin.Cluster) {
-			return true
-		}
-	}
-	return false
-}
-
-// watchSuccessor stops this member if a voter that has left it belongs to a cluster that replaces this one. Otherwise a majority of old
-// voters would run beside the new cluster. It returns when Close begins.
-func (s *Store) watchSuccessor() {
-	for backoff.Sleep(s.life, time.Second) {
-		var gone []Voter
-		for _, m := range s.server.Cluster().Members() {
-			if m.ID != s.server.MemberID() && raftTransport(s.server).ActiveSince(m.ID).IsZero() {
-				gone = append(gone, s.peers.locate(m))
-			}
-		}
-		if len(gone) > 0 && s.peers.identity.Load().replacedBy(s.peers.survey(s.life, gone)) {
-			s.replaced.Store(true)
-			select {
-			case raftTransport(s.server).ErrorC <- store.ErrRemoved: // as if another member had said so
-			default:
-			}
-		}
-	}
 }

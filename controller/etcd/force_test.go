@@ -81,14 +81,19 @@ func TestForce(t *testing.T) {
 	}
 }
 
-// TestForceBesideRunningMajority is a user's mistake. The old cluster must end when it meets the new one.
-func TestForceBesideRunningMajority(t *testing.T) {
+// TestForceBesideRunningMinority has an old voter that was not stopped. It must end when it meets the new cluster.
+func TestForceBesideRunningMinority(t *testing.T) {
 	t.Parallel()
 	c := newManaged(t, 3)
 	var first uint64
 	c.nodes[2].opts.Accept = func(cluster uint64) error { first = cluster; return nil }
 	c.threeManaged()
 	c.kill(3)
+	c.kill(1)
+	wait.Until(t, "voter 2 has no leader", func() bool {
+		raftNode(c.store(2).server).ForgetLeader(t.Context())
+		return c.store(2).Leader() < 0
+	})
 	if _, err := force(t, c.nodes[3].opts.Dir); err != nil {
 		t.Fatal(err)
 	}
@@ -100,16 +105,14 @@ func TestForceBesideRunningMajority(t *testing.T) {
 	c.begin(3)()
 	defer c.close(3)
 	c.expect(3, "k=v list=")
-	for _, id := range []int32{1, 2} {
-		select {
-		case <-c.store(id).Removed():
-		case <-time.After(wait.Limit):
-			t.Fatalf("voter %d continues", id)
-		}
-		c.close(id)
-		if dir := c.nodes[id].opts.Dir; HasMember(dir) || len(oldMembers(dir)) != 1 {
-			t.Errorf("voter %d has the old members %v, want its files moved away", id, oldMembers(dir))
-		}
+	select {
+	case <-c.store(2).Removed():
+	case <-time.After(wait.Limit):
+		t.Fatal("voter 2 continues")
+	}
+	c.close(2)
+	if dir := c.nodes[2].opts.Dir; HasMember(dir) || len(oldMembers(dir)) != 1 {
+		t.Errorf("voter 2 has the old members %v, want its files moved away", oldMembers(dir))
 	}
 
 	// A process that has run in the old cluster can refuse the new one, with a vote and without.

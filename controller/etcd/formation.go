@@ -15,6 +15,7 @@ type answer struct {
 	ClusterID string  `json:"cluster_id"` // see Options.ClusterID
 	Single    bool    `json:"single"`     // the disk has the metadata of a single voter, and other voters cannot join this voter yet
 	HasLeader bool    `json:"has_leader"` // the voter knows a leader of its cluster
+	Worked    bool    `json:"worked"`     // the member has had a leader since its start
 	Committed int64   `json:"committed"`  // index of the last log entry that the voter knows to be committed; 0: an older version does not tell it; -1: the voter is not a member yet
 }
 

@@ -26,6 +26,8 @@ type identity struct {
 	Voters    []Voter `json:"voters"`       // in ascending order of the node ids
 	Revision  int64   `json:"revision"`     // of the list of voters; 0: the list is configured, and no request has changed it
 	Origin    *origin `json:"origin"`       // nil: this disk belongs to no cluster yet
+
+	Former []Voter `json:"former,omitempty"` // the voters that Force has given up, until the cluster has a second voter again
 }
 
 // tentative reports whether the voter is the only one of a configured list. Its identity is not on the disk yet, which stays that of a single

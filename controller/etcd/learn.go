@@ -90,7 +90,7 @@ func (p *peers) learn(ctx context.Context, servers []string, isVoter bool) (vote
 	var silent []string
 	self, member := false, -1 // `member` is the index of the answer with the newest list of a cluster; -1: none
 	for i, a := range answers {
-		if errs[i] != nil {
+		if errs[i] != nil || p.isCopy(a, answers) {
 			silent = append(silent, servers[i])
 			continue
 		}

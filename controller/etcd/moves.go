@@ -150,7 +150,7 @@ func (p *peers) checkDisk(ctx context.Context) (reason string, err error) {
 	brief, cancel := context.WithTimeout(ctx, cmp.Or(p.askWait, glance))
 	defer cancel()
 	answers := p.survey(brief, voters)
-	if id.replacedBy(answers) {
+	if id.replacedBy(answers) && p.isReplaced(ctx) {
 		return "", errOldCopy
 	}
 	others := map[Voter]bool{voterOf(id.Voters, p.nodeID): true}

@@ -168,13 +168,15 @@ func (g *copyGuard) end() (old bool) {
 	return g.old
 }
 
+const copiesAgain = ": the voter copies the metadata from the other voters again"
+
 // discardMember moves the files of a stopped member away, with their identity. Then this voter has an empty disk.
-func (p *peers) discardMember() error {
+func (p *peers) discardMember(reason error) error {
 	kept, err := moveMemberAway(p.dir)
 	if err != nil {
-		return fmt.Errorf("metadata store: %w, and it cannot be moved away: %w", errOldCopy, err)
+		return fmt.Errorf("metadata store: %w, and it cannot be moved away: %w", reason, err)
 	}
-	p.log.Warn(errOldCopy.Error()+": the voter copies the metadata from the other voters again", "moved_to", kept)
+	p.log.Warn(reason.Error()+copiesAgain, "moved_to", kept)
 	p.member.Store(nil)
 	id := *p.identity.Load()
 	id.Directory, id.Origin = crand.Text(), nil

@@ -82,7 +82,7 @@ func Open(ctx context.Context, opts Options) (*Store, error) {
 		return nil, err
 	}
 	setSegmentSize()
-	lock, err := prepareDir(opts.Dir)
+	lock, err := prepareVoter(ctx, &opts)
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +100,7 @@ func Open(ctx context.Context, opts Options) (*Store, error) {
 
 // start does the work of Open in a locked directory.
 func start(ctx context.Context, opts Options) (_ *Store, err error) {
-	p, err := startPeers(&opts)
+	p, err := startPeers(ctx, &opts)
 	if err != nil {
 		return nil, err
 	}
@@ -110,10 +110,20 @@ func start(ctx context.Context, opts Options) (_ *Store, err error) {
 		}
 	}()
 	s, err := startStore(ctx, opts, p)
-	if !errors.Is(err, errOldCopy) {
+	switch {
+	case p == nil:
+		return s, err
+	case errors.Is(err, errOldCopy):
+	case errors.Is(err, store.ErrRemoved) && !opts.Managed:
+		err = store.ErrRemoved
+	case isDamage(err):
+		if err := checkDispensable(ctx, &opts, err); err != nil {
+			return nil, err
+		}
+	default:
 		return s, err
 	}
-	if err := p.discardMember(); err != nil {
+	if err := p.discardMember(err); err != nil {
 		return nil, err
 	}
 	return startStore(ctx, opts, p)
@@ -232,12 +242,16 @@ func startMember(ctx context.Context, opts *Options, p *peers, lg *zap.Logger, f
 				return nil, fmt.Errorf("metadata store: %w", err)
 			}
 		}
-		return startServer(cfg, fatal, func(server *etcdserver.EtcdServer) {
+		server, err := startServer(cfg, fatal, func(server *etcdserver.EtcdServer) {
 			prepare(server)
 			if p != nil {
 				p.guardAnswers(server, joined.members)
 			}
 		})
+		if err != nil {
+			return nil, damage{err}
+		}
+		return server, nil
 	}
 }
 

@@ -92,7 +92,7 @@ type running struct {
 }
 
 // startPeers reads the identity of the disk and begins to answer the other voters. It returns nil for a single voter.
-func startPeers(opts *Options) (*peers, error) {
+func startPeers(ctx context.Context, opts *Options) (*peers, error) {
 	if !opts.several() {
 		id, err := readIdentity(opts.Dir)
 		if id != nil {
@@ -109,6 +109,10 @@ func startPeers(opts *Options) (*peers, error) {
 	p.single = (haveLog || id.tentative()) && id.Origin == nil
 	if !opts.Managed && id.Origin != nil {
 		p.configured = opts.Voters
+	}
+	if err := p.checkSuccession(ctx); err != nil { // before any node can hear of this one
+		p.close()
+		return nil, err
 	}
 	opts.ServePeers(p.server)
 	return p, nil
@@ -165,6 +169,7 @@ func (p *peers) self() answer {
 	a.Single = p.single && m == nil
 	if m != nil {
 		a.HasLeader = m.store.server.Leader() != 0
+		a.Worked = m.store.fatal.isOpen()
 		_, a.Committed = m.store.Progress()
 	}
 	return a
@@ -293,7 +298,7 @@ func (p *peers) askEach(ctx context.Context, voters []Voter, enough func(answer)
 	wg.Wait()
 	answers = make(map[int32]answer)
 	for i, v := range voters {
-		if errs[i] != nil {
+		if errs[i] != nil || p.isCopy(got[i], got) {
 			silent = append(silent, v)
 			continue
 		}
@@ -365,7 +370,9 @@ func (p *peers) tryEnter(ctx context.Context, me answer) (from *origin, reason s
 		return grownCluster(me.Voters[0], me.Directory), "", nil
 	}
 	// In a managed cluster it is normal that a listed node does not answer yet.
-	answers, silent := p.askEach(ctx, me.Voters, func(a answer) bool { return p.managed && a.HasLeader && a.Revision >= me.Revision })
+	answers, silent := p.askEach(ctx, me.Voters, func(a answer) bool {
+		return p.managed && a.HasLeader && a.Revision >= me.Revision && a.Revision < me.Revision+revisionGap/2 // see isCopy
+	})
 	if newer := newerVoters(me, answers, p.managed); newer != nil {
 		return nil, "the list of voters has changed", p.setVoters(newer.Voters, newer.Revision)
 	}
@@ -415,6 +422,9 @@ func (p *peers) setOrigin(o *origin) error {
 func (p *peers) setVoters(voters []Voter, revision int64) error {
 	id := *p.identity.Load()
 	id.Voters, id.Revision = voters, revision
+	if len(voters) > 1 {
+		id.Former = nil
+	}
 	if err := p.save(id); err != nil {
 		return fmt.Errorf("metadata store: %w", err)
 	}

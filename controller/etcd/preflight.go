@@ -31,7 +31,7 @@ func prepareDir(dir string) (lock *fileutil.LockedFile, err error) {
 	}
 	if err := checkFiles(dir); err != nil {
 		lock.Close()
-		return nil, fmt.Errorf("metadata directory %s: %w", dir, err)
+		return nil, damage{fmt.Errorf("metadata directory %s: %w", dir, err)}
 	}
 	// If a process ends during a defragmentation, its copy of the database stays behind.
 	snapshots := datadir.ToSnapDir(dir)

@@ -49,8 +49,8 @@ func (s *Store) stopped() bool {
 	}
 }
 
-// errRemoved returns the reason why the raft member of this disk has stopped. The disk must not continue as this member. If the user moves
-// the member's folder away, the disk gets a new member; see admit.
+// errRemoved returns the reason why the raft member of this disk has stopped. The disk must not continue as this member. At the next
+// start it gets a new member; see admit.
 func (s *Store) errRemoved() error {
 	if s.opts.Managed {
 		return fmt.Errorf("metadata store: %w", store.ErrRemoved)
@@ -59,7 +59,7 @@ func (s *Store) errRemoved() error {
 		return fmt.Errorf("metadata store: %w by recover-quorum on another controller: start this node again, and add it as a controller", store.ErrRemoved)
 	}
 	return fmt.Errorf("metadata store: %w, because another disk has taken its place, or because a request has removed this controller; "+
-		"to start this node as a new voter, first move the folder %s away", store.ErrRemoved, s.opts.Dir)
+		"at its next start this node becomes a new voter", store.ErrRemoved)
 }
 
 // checkCluster returns an error if this member can never get a leader. A voter that has a leader can show that in two ways. It belongs to
@@ -67,7 +67,7 @@ func (s *Store) errRemoved() error {
 func (s *Store) checkCluster(ctx context.Context) error {
 	p, me := s.peers, s.peers.identity.Load()
 	answers, _ := p.askAll(ctx)
-	if me.replacedBy(answers) {
+	if me.replacedBy(answers) || p.hasOtherHints() && p.isReplaced(ctx) {
 		return errOldCopy
 	}
 	for _, v := range me.Voters {

@@ -3,17 +3,12 @@
 package cluster
 
 import (
-	"context"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"blumfeld/integration/process"
-	"blumfeld/integration/wait"
 )
 
 // copyDir stops a node, copies its directory, and starts it again. The returned function puts the copy back, while the node is down.
@@ -79,7 +74,7 @@ func TestOldCopyOfController(t *testing.T) {
 }
 
 // TestDiskReturns starts a broker while its disk is not mounted. Its only replica is offline. When the disk is mounted again, the cluster has
-// replaced the raft member on this disk. The user follows the error message. Then the broker starts, and has its records.
+// replaced the raft member on this disk. The broker starts with a new one, and has its records.
 func TestDiskReturns(t *testing.T) {
 	t.Parallel()
 	c := newNodes(t)
@@ -92,18 +87,6 @@ func TestDiskReturns(t *testing.T) {
 	}
 	c.Kill(victim)
 	dir := c.options[victim].Dir
-	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
-	defer cancel()
-	refused := func(reason string) {
-		t.Helper()
-		exit, err := process.Run(ctx, c.options[victim])
-		if err != nil {
-			t.Fatal(err)
-		}
-		if exit.Code != 1 || !strings.Contains(exit.Stderr, reason) {
-			t.Fatalf("the start ended with %+v, want exit code 1 and %q", exit, reason)
-		}
-	}
 	rename := func(from, to string) {
 		t.Helper()
 		if err := os.Rename(from, to); err != nil {
@@ -116,9 +99,6 @@ func TestDiskReturns(t *testing.T) {
 	c.Kill(victim)
 	rename(dir, dir+"-mount-point")
 	rename(dir+"-unmounted", dir)
-	folder := filepath.Join(dir, "__cluster_metadata-0")
-	refused("move the folder " + folder + " away")
-	rename(folder, filepath.Join(t.TempDir(), "old"))
 	c.Start(victim)
 	c.CheckValues("kept", 1)
 }

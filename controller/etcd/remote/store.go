@@ -57,7 +57,7 @@ func Open(ctx context.Context, opts Options) (*Store, error) {
 	s.turn.Store(s.newTurn(int(opts.NodeID))) // different nodes begin with different voters
 	status, err := s.status(ctx)
 	if err == nil {
-		s.cluster = status.GetHeader().GetClusterId()
+		s.cluster = s.chooseCluster(ctx, status.GetHeader())
 		s.client, err = kv.NewClient(ctx, opts.NodeID, s.retry)
 	}
 	if err != nil {

@@ -1,0 +1,108 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
+	"blumfeld/controller/store"
+	"blumfeld/internal/atomicfile"
+	"blumfeld/internal/backoff"
+)
+
+// A cluster that Force has made succeeds the old one only if that has lost its majority. Otherwise it is a copy. Both sides check this,
+// because either can run an older version, or lack the address of the other.
+
+// replaces reports whether Force has made the cluster of this disk from that of the other disk.
+func (id *identity) replaces(other *identity) bool {
+	return id.Origin != nil && other.Origin != nil && slices.Contains(id.Origin.Replaces, other.Origin.Cluster)
+}
+
+func (id *identity) replacedBy(answers map[int32]answer) bool {
+	for _, a := range answers {
+		if a.replaces(id) {
+			return true
+		}
+	}
+	return false
+}
+
+// works reports whether the cluster of a voter has a leader, or is only between two leaders. Voters that have all just started do not
+// count: they are the lost majority that returns.
+func (a answer) works(all []answer) bool {
+	present := make(map[int32]bool)
+	for _, other := range all {
+		if a.sameCluster(other) && listed(a.Voters, other.NodeID) {
+			present[other.NodeID] = true
+		}
+	}
+	return a.HasLeader || a.Worked && len(present) > len(a.Voters)/2
+}
+
+// isCopy reports whether an answer comes from another cluster that claims to replace a working one. Its voter counts as silent.
+func (p *peers) isCopy(a answer, all []answer) bool {
+	if a.Origin == nil || len(a.Origin.Replaces) == 0 || p.identity.Load().sameCluster(a) {
+		return false
+	}
+	all = append(slices.Clone(all), p.self())
+	return slices.ContainsFunc(all, func(old answer) bool { return a.replaces(&old.identity) && old.works(all) })
+}
+
+// hasOtherHints reports whether the configuration has other addresses than the disk. A successor can be there.
+func (p *peers) hasOtherHints() bool {
+	return p.configured != nil && !slices.Equal(p.configured, p.voters())
+}
+
+// isReplaced asks all voters whether this member must yield to a successor.
+func (p *peers) isReplaced(ctx context.Context) bool {
+	answers := p.survey(ctx, slices.Concat(p.voters(), p.configured))
+	return ctx.Err() == nil && p.identity.Load().replacedBy(answers)
+}
+
+var errCopy = errors.New("recover-quorum has made this node the only controller, but its old cluster was seen working afterwards")
+
+// checkSuccession returns errCopy if a voter that Force has given up has a leader. The disk remembers this: otherwise a service manager
+// would start the copy again and again, until the real cluster is down for a moment.
+func (p *peers) checkSuccession(ctx context.Context) error {
+	id, mark := p.identity.Load(), filepath.Join(datadir.ToMemberDir(p.dir), "refuted")
+	if len(id.Former) == 0 {
+		return nil
+	}
+	refusal := fmt.Errorf("metadata store: %w, with the voters %s; for a drill, use a network that does not reach them; "+
+		"to replace that cluster, stop all its nodes; in both cases run recover-quorum here again", errCopy, describe(id.Former))
+	if _, err := os.Stat(mark); err == nil {
+		return refusal
+	}
+	for _, a := range p.survey(ctx, id.Former) {
+		if a.HasLeader && id.replaces(&a.identity) {
+			return errors.Join(refusal, cmp.Or(os.WriteFile(mark, nil, 0o600), atomicfile.SyncDir(filepath.Dir(mark))))
+		}
+	}
+	return nil
+}
+
+// watchSuccessor stops this member if it has lost its majority and has a successor, or if it turns out to be a copy. It returns when
+// Close begins.
+func (s *Store) watchSuccessor() {
+	for round := 0; backoff.Sleep(s.life, time.Second); round++ {
+		if round%5 == 0 { // a survivor can stay alone for ever
+			if err := s.peers.checkSuccession(s.life); err != nil {
+				s.fatal.report(err)
+			}
+		}
+		if s.server.Leader() == 0 && s.peers.isReplaced(s.life) {
+			s.replaced.Store(true)
+			select {
+			case raftTransport(s.server).ErrorC <- store.ErrRemoved: // as if another member had said so
+			default:
+			}
+		}
+	}
+}
