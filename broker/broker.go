@@ -89,16 +89,31 @@ type Started struct {
 // returns nil. After the call of Ready, Run returns an error only if all log directories have failed, or if the node
 // can no longer be a member of its cluster.
 func Run(ctx context.Context, c Config) error {
-	begun := c.Now()
+	begun, c := c.Now(), c.complete()
+	p, err := c.paused()
+	if p == nil && err == nil {
+		err = c.runNode(ctx, begun)
+		p, _ = errors.AsType[*pause](err)
+	}
+	if p == nil {
+		return err
+	}
+	return c.servePause(ctx, p)
+}
+
+func (c Config) runNode(ctx context.Context, begun time.Time) error {
 	running, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	n := &node{Config: c.complete(), fail: fail}
+	n := &node{Config: c, fail: fail}
 	defer n.close()
 	started, err := n.start(running)
 	if err == nil {
 		started.Duration = c.Now().Sub(begun)
 		c.Ready(started)
 		<-running.Done()
+	}
+	if p, ok := errors.AsType[*pause](context.Cause(running)); ok {
+		n.parts.push(func() { c.storePause(p) }) // first no more requests arrive
 	}
 	switch {
 	case context.Cause(running) == errRemoved:

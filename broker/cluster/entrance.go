@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"log/slog"
@@ -26,6 +27,8 @@ type entrance struct {
 	listener *server.Listener // between brokers
 	logger   *slog.Logger
 	door     door.NodeDoor
+	infant   func() bool // see JoinOptions
+	called   func(host string)
 
 	controllers, brokers atomic.Pointer[server.Server]
 	raft, store          atomic.Pointer[server.Inbox]
@@ -39,9 +42,9 @@ func (e *entrance) receive(ctx context.Context, nc net.Conn) {
 	nc.SetDeadline(time.Now().Add(handshakeTime))
 	stop := context.AfterFunc(ctx, func() { nc.Close() })
 	defer stop()
-	secured, err := e.door.ShakeHands(nc, e.keyring.ServerTLS())
+	secured, err := e.door.ShakeHands(nc, e.serverTLS(nc))
 	if err != nil {
-		if _, isNetwork := errors.AsType[*net.OpError](err); !isNetwork && !errors.Is(err, io.EOF) {
+		if _, isNetwork := errors.AsType[*net.OpError](err); !isNetwork && !errors.Is(err, io.EOF) && e.keyring.Expects() {
 			e.logger.Warn("a node is not admitted", "peer", nc.RemoteAddr(), "err", err)
 		}
 		nc.Close()
@@ -73,6 +76,25 @@ func (e *entrance) receive(ctx context.Context, nc net.Conn) {
 	if !taken {
 		socket.Close()
 	}
+}
+
+func (e *entrance) isInfant() bool { return e.infant != nil && e.infant() }
+
+// expects reports whether the gate must look for other nodes.
+func (e *entrance) expects() bool { return e.keyring.Expects() || e.isInfant() }
+
+// serverTLS also notices the calls of a cluster that this node has forgotten. Their handshake fails.
+func (e *entrance) serverTLS(nc net.Conn) *tls.Config {
+	t := e.keyring.ServerTLS()
+	certificate := t.GetCertificate
+	t.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		if e.keyring.Mistaken(hello.SupportedProtos) && e.isInfant() {
+			host, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
+			e.called(host)
+		}
+		return certificate(hello)
+	}
+	return t
 }
 
 // serve passes the connections for one of the two inboxes to a server, until this server is closed.

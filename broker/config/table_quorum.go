@@ -30,6 +30,8 @@ var (
 		"The SASL mechanism for connections of controllers and brokers to controllers.")
 	ClusterEnable = unlistedKey[bool]("blumfeld.cluster.enable", "false", Rule{},
 		"Whether a node with both roles that is the only controller opens its controller listener, so that other nodes can be added. Otherwise it is a single node.")
+	NewCluster = unlistedKey[bool]("blumfeld.new.cluster", "false", Rule{},
+		"Whether a single node with a new directory serves although other nodes call it as a member of their cluster. Otherwise it pauses.")
 	ControllerListenerPlaintext = unlistedKey[string]("controller.listener.plaintext", PlaintextRefuse, oneOf(PlaintextRefuse, PlaintextAccept, PlaintextUse),
 		"Lets a running cluster secure its controller listener. With accept, this listener also admits PLAINTEXT connections. With use, the node also connects in this way.")
 	MetadataLogDir = brokerKey[string]("metadata.log.dir", null, Rule{}, High, ReadOnly,

@@ -16,7 +16,7 @@ import (
 
 // GateOptions configure a Gate.
 type GateOptions struct {
-	// Expects reports whether other nodes can connect. It never changes back to false. Until it is true, the gate only passes connections on.
+	// Expects reports whether other nodes can connect. Until it is true for the first time, the gate only passes connections on.
 	Expects func() bool
 	// Prefix begins the names by which nodes announce themselves in ALPN.
 	Prefix string

@@ -1,0 +1,142 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"blumfeld/broker/config"
+	"blumfeld/broker/logdirs"
+	"blumfeld/broker/server"
+	"blumfeld/broker/web"
+	"blumfeld/logstore/vfs"
+)
+
+// The first node of a joined cluster has no --join, so with an empty disk it would begin a second cluster. Its only sign of the first one
+// is that other nodes call it, and without its keys it cannot check who they are. So a call deletes nothing, and counts only at first.
+
+const (
+	infancy   = time.Minute // nodes call a missing member every few seconds at least
+	pauseFile = "paused.json"
+)
+
+// pause is the reason why a node does not serve. It is stored, because the directory is not new at the next start.
+type pause struct {
+	Caller  string   `json:"caller"`
+	Foreign []string `json:"foreign"` // what was in the directories before the first start
+}
+
+func (p *pause) Error() string {
+	return fmt.Sprintf("this node is paused: its directory is new, but %s calls it as a member of a cluster. If its disk is not mounted, mount it. "+
+		"If it is lost, start the node with --join HOST:PORT --token-file FILE; `blumfeld token` on another node prints the token. "+
+		"To begin a new cluster here, start it with --override %s=true", p.Caller, config.NewCluster.Name())
+}
+
+func (c Config) pausePath() string { return filepath.Join(c.Values.MetadataDir(), pauseFile) }
+
+// paused returns the stored pause, or nil. The override ends it for good.
+func (c Config) paused() (*pause, error) {
+	if _, err := c.FS.Stat(c.pausePath()); err != nil {
+		return nil, nil // the start reports what is wrong with the directory
+	}
+	if config.NewCluster.Of(c.Values) {
+		return nil, c.endPause()
+	}
+	p := new(pause)
+	text, err := vfs.ReadFile(c.FS, c.pausePath(), 1<<20)
+	if err = cmp.Or(err, json.Unmarshal(text, p)); err != nil {
+		return nil, fmt.Errorf("%s: %w", c.pausePath(), err)
+	}
+	return p, nil
+}
+
+func (c Config) endPause() error {
+	return cmp.Or(c.FS.Remove(c.pausePath()), c.FS.SyncDir(c.Values.MetadataDir()))
+}
+
+// contents returns the paths of all entries of the node's directories.
+func (c Config) contents() (paths []string) {
+	for _, dir := range slices.Concat(c.Values.LogDirs(), []string{c.Values.MetadataDir()}) {
+		entries, _ := c.FS.ReadDir(dir) // it may not exist
+		for _, e := range entries {
+			paths = append(paths, filepath.Join(dir, e.Name))
+		}
+	}
+	return paths
+}
+
+// guardInfancy returns JoinOptions.Infant and JoinOptions.Called of package cluster. The metadata store must not be open yet.
+func (n *node) guardInfancy() (infant func() bool, called func(host string)) {
+	dir := logdirs.MetadataFolder(n.Values)
+	if n.HasVoter == nil || n.HasVoter(dir) || n.keyring.Joined() || config.NewCluster.Of(n.Values) {
+		return nil, nil
+	}
+	foreign, end := n.contents(), n.Now().Add(infancy)
+	infant = func() bool { return n.Now().Before(end) && n.HasVoter(dir) } // a temporary node has its metadata in memory
+	return infant, func(host string) { n.fail(&pause{Caller: host, Foreign: foreign}) }
+}
+
+func (c Config) storePause(p *pause) {
+	text, err := json.Marshal(p)
+	if err = cmp.Or(err, vfs.WriteFileAtomic(c.FS, c.Values.MetadataDir(), c.pausePath(), text)); err != nil {
+		c.Logger.Error("the pause of this node will not outlast a restart", "err", err)
+	}
+}
+
+// servePause answers only the checks of health, until ctx ends.
+func (c Config) servePause(ctx context.Context, p *pause) error {
+	c.Logger.Error(p.Error())
+	n := &node{Config: c}
+	defer n.close()
+	n.ready.started.Store(new(func() error { return p }))
+	configured, err := c.Values.Listeners()
+	if err = cmp.Or(err, n.openDoors()); err != nil {
+		return err
+	}
+	lobby := server.NewLobby(web.NewStartHandler(web.Options{Ready: n.checkReady, Readiness: func() any { return n.readiness() }}), n.Logger)
+	n.parts.push(lobby.Close)
+	n.front.push(n.closeListeners)
+	for _, bound := range configured.Bound {
+		l, err := server.Bind(n.Network, bound)
+		if err != nil {
+			return err
+		}
+		n.listeners = append(n.listeners, l)
+		var secure func() *tls.Config
+		if source := n.certificates.Sources[l.Name]; source != nil {
+			secure = source.Server
+		}
+		lobby.Open(l, secure)
+		lobby.Refuse(l)
+	}
+	<-ctx.Done()
+	return nil
+}
+
+// leaveSecondCluster moves all that a paused node has written into a folder, so that the node can join.
+func (c Config) leaveSecondCluster() error {
+	p, err := c.paused()
+	if p == nil || len(c.Join.Addresses) == 0 {
+		return err
+	}
+	name := "before-join-" + c.Now().UTC().Format("20060102T150405Z")
+	for _, path := range c.contents() {
+		if path == c.pausePath() || slices.Contains(p.Foreign, path) {
+			continue
+		}
+		kept := filepath.Join(filepath.Dir(path), name)
+		err := cmp.Or(c.FS.MkdirAll(kept), c.FS.Rename(path, filepath.Join(kept, filepath.Base(path))), c.FS.SyncDir(kept), c.FS.SyncDir(filepath.Dir(path)))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // the directory of the metadata can be listed twice
+			return err
+		}
+	}
+	c.Logger.Warn("this node joins, and keeps what it has written before its pause in a folder of each directory", "folder", name)
+	return c.endPause()
+}
