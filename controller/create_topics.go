@@ -76,7 +76,7 @@ func changeTopics[T any](ctx context.Context, c *Controller, topics []T, validat
 		results[i] = r
 		return ch
 	}
-	rev = c.updateOrValidate(ctx, validateOnly, len(topics), decide, func(i int, err error) { results[i].Topic, results[i].Err = nil, err })
+	rev = c.updateOrValidate(ctx, validateOnly, len(topics), decide, func(i int, err error) { results[i] = TopicResult{Name: name(topics[i]), Err: err} })
 	for _, name := range repeated {
 		results = append(results, TopicResult{Name: name, Err: refuse(kerr.InvalidRequest, "Duplicate topic name.")})
 	}

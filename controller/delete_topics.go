@@ -75,6 +75,9 @@ func (c *Controller) DeleteTopics(ctx context.Context, refs []TopicRef) (results
 	}
 
 	outcome := make([]DeleteResult, len(todo))
+	for i, ref := range todo { // without a majority nothing is decided, and the error still needs its topic
+		outcome[i].TopicRef = ref
+	}
 	rev = c.updateForClient(ctx, len(todo), func(img *metadata.Image, i int) *change {
 		ref := todo[i]
 		t, ok := img.Topic(ref.Name)

@@ -89,8 +89,8 @@ func TestErrorsNameTheStateOfTheCluster(t *testing.T) {
 			t.Errorf("this advice needs a majority:\n%s", out)
 		}
 		c.run("topic", "describe", "strict", "--json", "-b", c.brokers[0]).want(call.Unreachable, `"isr":null`, `no active controller`)
-		if r := c.run("topic", "create", "new", "-b", c.brokers[0]); r.check(r.code, `no active controller`) != nil {
-			t.Errorf("topic create does not name the cause: %+v", r)
+		for _, change := range []string{"create new", "add-partitions strict 2", "delete strict --yes"} {
+			c.run(strings.Fields("topic "+change+" -b "+c.brokers[0])...).want(call.Failed, `no active controller`)
 		}
 	})
 }

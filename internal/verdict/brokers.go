@@ -36,8 +36,9 @@ func (j *judge) brokers() {
 	j.Problems.Add("broker_foreign", "another node or cluster answers at the address of", named("broker ", ids),
 		"Stop that process, and start the broker with its own data directory and its own address.", each(ids, Restart)...)
 	if !j.Stale() {
-		j.Problems.Add("brokers_disagree", "other topics or leaders than the rest of the cluster", named("broker ", j.Differing),
-			"Its clients can write where nobody reads. Check its network, and restart it.", append(each(j.Differing, Restart), each(j.Differing, Repair)...)...)
+		ids = only(j.Differing, func(id int32) bool { return j.Unready[id].Reason == "" }) // the others have told the cause
+		j.Problems.Add("brokers_disagree", "other topics or leaders than the rest of the cluster", named("broker ", ids),
+			"Its clients can write where nobody reads. Check its network, and restart it.", append(each(ids, Restart), each(ids, Repair)...)...)
 	}
 }
 
