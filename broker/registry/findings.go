@@ -6,7 +6,8 @@ import (
 	"blumfeld/internal/verdict"
 )
 
-// AddFindings adds to a verdict why the registry takes no schemas.
+// AddFindings adds to a verdict why the registry takes no schemas. That is no problem of the cluster: the topic can be a mirror, or belong to
+// another registry.
 func (s *Service) AddFindings(v *verdict.Verdict, _ func(topic string) bool) {
 	image := s.o.Controller.Image()
 	refusal := notWritable(s.o.Values, image)
@@ -16,14 +17,14 @@ func (s *Service) AddFindings(v *verdict.Verdict, _ func(topic string) bool) {
 	const kind, text = "registry_read_only", "the schema registry takes no schemas"
 	subjects, off := []string{metadata.SchemasTopic}, " If you use another registry, set "+config.SchemaRegistryEnable.Name()+"=false."
 	switch t, ok := image.Topic(metadata.SchemasTopic); {
-	case !ok || image.Format() < metadata.Format4: // a rolling update waits for a good status before each node
+	case !ok || image.Format() < metadata.Format4:
 		v.Notes.Add(kind, text, subjects, refusal, verdict.Wait())
 	case len(t.Partitions) > 1:
-		v.Problems.Add(kind, text, subjects, refusal+off)
+		v.Notes.Add(kind, text, subjects, refusal+off)
 	case config.TopicSchemaRegistryOwner.Of(s.o.Values, t.Configs) != "": // a mirror is meant to be read-only
 		v.Notes.Add(kind, text, subjects, refusal)
 	default:
-		v.Problems.Add(kind, text, subjects, "The topic is not marked as its own."+off+" Otherwise make sure that nothing else writes to it.",
+		v.Notes.Add(kind, text, subjects, "The topic is not marked as its own."+off+" Otherwise make sure that nothing else writes to it.",
 			verdict.Run("schema", "adopt", "--yes"))
 	}
 }

@@ -29,13 +29,13 @@ tests:
   - name: BlumfeldClusterUnwell
     interval: 1m
     input_series:
-      - { series: 'blumfeld_cluster_problems{job="k",instance="a",kind="registry_read_only"}', values: 1x20 }
+      - { series: 'blumfeld_cluster_problems{job="k",instance="a",kind="log_offline"}', values: 1x20 }
       - { series: 'blumfeld_cluster_problems{job="k",instance="a",kind="under_replicated"}', values: 7x5 stale }
     promql_expr_test:
       - { eval_time: 9m, expr: 'ALERTS{alertname="BlumfeldClusterUnwell",alertstate="firing"}' }
       - eval_time: 12m
         expr: 'sum without (alertname, alertstate, severity) (ALERTS{alertname="BlumfeldClusterUnwell",alertstate="firing"})'
-        exp_samples: [{ labels: '{job="k",kind="registry_read_only"}', value: 1 }]
+        exp_samples: [{ labels: '{job="k",kind="log_offline"}', value: 1 }]
   - name: BlumfeldNoActiveController
     interval: 1m
     input_series:

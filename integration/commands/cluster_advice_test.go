@@ -14,7 +14,7 @@ import (
 	"blumfeld/internal/verdict"
 )
 
-// follow runs the first command that the status advises, until none of these problems is left.
+// follow runs the first command that the status advises, until none of these findings is left.
 func (c *target) follow(kinds ...string) {
 	c.t.Helper()
 	wait.For(c.t, func() error {
@@ -22,7 +22,7 @@ func (c *target) follow(kinds ...string) {
 		if err := json.Unmarshal([]byte(c.cluster("status --json").out), &v); err != nil {
 			return err
 		}
-		left := slices.DeleteFunc(v.Problems, func(f verdict.Finding) bool { return !slices.Contains(kinds, f.Kind) })
+		left := slices.DeleteFunc(append(v.Problems, v.Notes...), func(f verdict.Finding) bool { return !slices.Contains(kinds, f.Kind) })
 		for _, f := range left {
 			for _, step := range f.Commands {
 				if step.Action == "run" {
@@ -71,7 +71,7 @@ func TestAdviceForALostLog(t *testing.T) {
 func TestAdviceForAReadOnlyRegistry(t *testing.T) {
 	own(t, true, func(t *testing.T, c *target) {
 		c.run("topic", "create", "_schemas:1:1,cleanup.policy=compact").want(0)
-		c.awaitCluster("status", call.Unwell, `takes no schemas`)
+		c.awaitCluster("status", 0, `takes no schemas`)
 		c.follow("registry_read_only")
 		c.awaitCluster("status", 0)
 	})
