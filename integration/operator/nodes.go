@@ -29,6 +29,7 @@ type node struct {
 	original *node // of a clone
 	outside  bool  // a clone, or reinstalled: the operator does not take it for a part of the cluster
 	forced   bool  // the operator has made it a second cluster
+	stale    bool  // the cluster was rebuilt without it, so it must join again
 	draining bool
 	gone     bool // for good
 }
@@ -172,6 +173,7 @@ func (w *world) launch(n *node, more ...string) {
 
 // bury keeps the output of a process that has ended.
 func (w *world) bury(n *node) {
+	n.stale = n.stale && (n.process == nil || n.process.Stdout() == "")
 	n.earlier, n.process, w.receipts = n.output(), nil, nil
 	for line := range strings.Lines(n.earlier) {
 		if strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") || strings.HasPrefix(line, "WARNING: DATA RACE") {
@@ -186,11 +188,11 @@ func (n *node) blank() bool { return !n.has("cluster/node.json") && !n.has(metad
 // start starts the nodes that do not run, and gives them some time. Those that belong to no cluster come last, and get a token.
 func (w *world) start(nodes ...*node) (err error) {
 	nodes = filter(nodes, func(n *node) bool { return !n.running() })
-	newcomers := filter(nodes, func(n *node) bool { return !w.script.Setup.Static && n.blank() && len(w.members()) > 1 })
+	newcomers := filter(nodes, func(n *node) bool { return !w.script.Setup.Static && (n.blank() || n.stale) && len(w.members()) > 1 })
 	nodes = except(nodes, newcomers...)
 	for _, n := range nodes {
-		if others := except(w.members(), n); n.has("cluster/node.json") && len(others) > 0 {
-			w.launch(n, "--join", w.addresses(others), "--token-file", w.tokenFile())
+		if others := except(w.members(), n); w.moved && n.has("cluster/node.json") && len(others) > 0 {
+			w.launch(n, "--join", w.addresses(others))
 		} else {
 			w.launch(n)
 		}
@@ -202,13 +204,12 @@ func (w *world) start(nodes ...*node) (err error) {
 	return err
 }
 
-func (w *world) tokenFile() string { return filepath.Join(w.Dir, "token") }
-
 func (w *world) join(n *node) error {
 	for _, host := range filter(w.members(), func(m *node) bool { return m.ready() && m.thaw == nil }) {
 		if token, err := w.runOn(host, "token"); err == nil {
-			w.must(os.WriteFile(w.tokenFile(), []byte(token), 0o600))
-			w.launch(n, "--join", w.address(host, brokerPort), "--token-file", w.tokenFile())
+			file := n.disk + "-token"
+			w.must(os.WriteFile(file, []byte(token), 0o600))
+			w.launch(n, "--join", w.address(host, brokerPort), "--token-file", file)
 			return w.await(n)
 		}
 	}

@@ -28,7 +28,7 @@ func (w *world) readdress(nodes ...*node) error {
 	w.stopAll(nodes...)
 	w.repair(nodes...)
 	for _, n := range nodes {
-		n.host = w.newHost()
+		n.host, w.moved = w.newHost(), true
 	}
 	return w.start(nodes...)
 }
@@ -36,6 +36,7 @@ func (w *world) readdress(nodes ...*node) error {
 func (w *world) reuse(nodes ...*node) error {
 	w.stopAll(nodes...)
 	nodes[0].host, nodes[1].host = nodes[1].host, nodes[0].host
+	w.moved = true
 	return w.start(nodes[1])
 }
 
@@ -74,8 +75,12 @@ func (w *world) rebuild(first *node, command ...string) error {
 	w.halt()
 	for _, n := range w.members() {
 		w.must(os.RemoveAll(n.path(metadataFolder)))
-		if n != first {
+		switch n.stale = n != first; {
+		case n == first:
+		case n.binary == w.Released: // its recipe
 			w.must(os.RemoveAll(n.path("cluster")))
+		case w.script.Setup.Static && n.id <= staticVoters:
+			_, _ = w.runOn(n, "reset-metadata", "--replace") // what fails here shows in the next check
 		}
 	}
 	if _, err := w.runOn(first, command...); err != nil {

@@ -63,6 +63,7 @@ type world struct {
 	nodes  []*node
 	cuts   [][2]int // hosts
 	secure bool
+	moved  bool   // a node has got a new address, so each start names all others
 	backup string // the newest file
 
 	load     load
