@@ -27,6 +27,7 @@ func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
 		Checks: []func(*verdict.Verdict, selfcheck.Sees){schemas.AddFindings},
 	}
 	deps.Operations[private.ReportHealth] = n.self.Serve
+	n.keepStrays(deps)
 }
 
 // readiness says whether this node can serve clients. A missing majority is never the cause by itself, but it is why a cause does not end.

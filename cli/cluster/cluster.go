@@ -22,7 +22,7 @@ import (
 func Command(c *call.Call) *cobra.Command {
 	return call.Family("cluster", "Check, configure and change brokers and controllers",
 		statusCommand(c), configCommand(c), balanceCommand(c), drainCommand(c), moveCommand(c), dirsCommand(c), electCommand(c), featuresCommand(c),
-		transactionsCommand(c), controllersCommand(c), unregisterCommand(c))
+		transactionsCommand(c), controllersCommand(c), unregisterCommand(c), straysCommand(c))
 }
 
 // run returns the RunE of a command that needs the cluster.

@@ -17,12 +17,13 @@ import (
 const shownBrokers = 12
 
 type status struct {
-	Well        bool         `json:"well"`
-	ClusterID   string       `json:"cluster_id"`
-	Topics      int          `json:"topics"`     // -1: unknown
-	Partitions  int          `json:"partitions"` // -1: unknown
-	Brokers     []broker     `json:"brokers"`
-	Controllers []controller `json:"controllers"`
+	Well        bool            `json:"well"`
+	ClusterID   string          `json:"cluster_id"`
+	Topics      int             `json:"topics"`     // -1: unknown
+	Partitions  int             `json:"partitions"` // -1: unknown
+	Brokers     []broker        `json:"brokers"`
+	Controllers []controller    `json:"controllers"`
+	Strays      []verdict.Stray `json:"strays"`
 	verdict.Verdict
 }
 
@@ -61,7 +62,7 @@ func newStatus(h verdict.Facts, now time.Time) status {
 	v := verdict.Judge(h, now)
 	s := status{
 		Well: v.Well(), ClusterID: h.ClusterID, Topics: len(h.Topics), Brokers: []broker{}, Controllers: list(controllersOf(h.Quorum)),
-		Verdict: v,
+		Strays: list(h.Strays), Verdict: v,
 	}
 	for _, t := range h.Topics {
 		s.Partitions += len(t.Partitions)

@@ -12,7 +12,8 @@ type Facts struct {
 	Kafka     bool                // the brokers are not Blumfeld
 	Reports   map[int32]Report    // of the brokers that are up
 	Unready   map[int32]Readiness // of the nodes that run, but do not serve
-	Differing []int32             // the brokers whose metadata stays different from that of the others
+	Strays    []Stray
+	Differing []int32 // the brokers whose metadata stays different from that of the others
 }
 
 // Readiness is what a node tells everybody, without a login. So it names no topic.

@@ -69,6 +69,7 @@ func Judge(f Facts, now time.Time) Verdict {
 	j.brokers()
 	j.controllers()
 	j.dirs()
+	j.strays()
 	for _, n := range j.Nodes {
 		j.Problems.merge(j.Reports[n.ID].Problems)
 		j.Notes.merge(j.Reports[n.ID].Notes)

@@ -4,14 +4,12 @@ package survey
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/admin"
@@ -42,6 +40,8 @@ func Complete(ctx context.Context, a *admin.Client, h *admin.Health, dial Dial) 
 		f.Kafka = !slices.ContainsFunc(slices.Collect(maps.Values(a.Releases(ctx))), func(release string) bool { return release != "" })
 		return f
 	}
+	f.Strays, gaps = Strays(ctx, a, slices.Sorted(maps.Keys(f.Reports)))
+	h.Gaps = slices.Concat(h.Gaps, slices.DeleteFunc(gaps, lacksOperation))
 	for id, r := range f.Reports {
 		if r.Reason != "" {
 			f.Unready[id] = r.Readiness
@@ -78,7 +78,7 @@ func reports(ctx context.Context, a *admin.Client, brokers []int32) (all map[int
 	for i, err := range errs {
 		if err == nil {
 			all[brokers[i]] = answers[i]
-		} else if !errors.Is(err, private.ErrNoCalls) && !errors.Is(err, kerr.UnsupportedVersion) {
+		} else if !lacksOperation(err) {
 			gaps = append(gaps, fmt.Errorf("the report of broker %d: %w", brokers[i], err))
 		}
 	}

@@ -1,0 +1,108 @@
+package strays
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/private"
+	"blumfeld/logstore"
+	"blumfeld/protocol/batch"
+)
+
+// The metadata proves nothing: it can be old, and an unclean election leaves no trace in it. So the proof is in the leader's log.
+
+const (
+	maxBatches = 1000    // of one question
+	maxBytes   = 4 << 20 // after which a leader answers
+	// rebuiltGap tells the jump of the leader epoch at a restore or a recovery from elections.
+	rebuiltGap = 50_000
+)
+
+// mark stands for a batch.
+type mark struct {
+	First, Last  int64
+	Epoch, Count int32
+	CRC          uint32
+}
+
+func markOf(b batch.Batch) mark {
+	return mark{b.BaseOffset(), b.LastOffset(), b.LeaderEpoch(), b.Count(), b.CRC()}
+}
+
+type question struct {
+	Topic                  [16]byte
+	Partition, LeaderEpoch int32
+	Batches                []mark
+	Ends                   bool // the stray has no further batch
+}
+
+type answer struct {
+	Found int // so many of the first batches are accounted for
+	Bytes int // that the leader has read
+}
+
+// whole reports whether a partition has all its copies.
+func whole(p metadata.PartitionState) bool {
+	return p.Leader != metadata.NoLeader && !p.Damaged && !p.Recovering && len(p.ISR) >= len(p.Replicas)-len(p.Adding)
+}
+
+func (k *Keeper) serveComparison(_ context.Context, c private.Call, _ private.Rights) (any, []byte, error) {
+	var q question
+	if len(c.Args) > 200*maxBatches || json.Unmarshal(c.Args, &q) != nil || len(q.Batches) > maxBatches {
+		return nil, nil, fmt.Errorf("the call is not a list of at most %d batches", maxBatches)
+	}
+	t, ok := k.Set.Image().TopicByID(q.Topic)
+	if !ok {
+		return nil, nil, errLater
+	}
+	p, err := k.Set.GetByID(t.ID, t.Name, q.Partition)
+	if err != nil {
+		return nil, nil, err
+	}
+	a, err := compare(p.Log(), q)
+	if p.CheckLeader(q.LeaderEpoch) != nil || !whole(p.State()) {
+		err = errLater
+	}
+	return a, nil, err
+}
+
+// compare counts the batches that are committed in a log, or that retention or compaction have removed from it.
+func compare(log *logstore.Log, q question) (a answer, err error) {
+	at := log.Offsets()
+	var buf []byte
+	for ; a.Found < len(q.Batches) && a.Bytes < maxBytes; a.Found++ {
+		m, last := q.Batches[a.Found], q.Ends && a.Found == len(q.Batches)-1
+		switch {
+		case m.Last >= at.LogEnd, last && q.LeaderEpoch-m.Epoch >= rebuiltGap:
+			return a, nil
+		case m.Last >= at.HighWatermark:
+			return a, errLater
+		case m.Last < at.LogStart && last: // nothing shows that the two logs were the same
+			return a, nil
+		case m.Last < at.LogStart:
+			continue
+		}
+		slice, err := log.Read(m.Last, at.HighWatermark, 0, true)
+		if err != nil {
+			return a, err
+		}
+		buf, err = slice.AppendTo(buf[:0])
+		if slice.Release(); err != nil || len(buf) < batch.HeaderSize {
+			return a, err
+		}
+		a.Bytes += len(buf)
+		if own := batch.Batch(buf); markOf(own) != m && !compacted(log, m, own) {
+			return a, nil
+		}
+	}
+	return a, nil
+}
+
+// compacted reports whether a log had a batch before a cleaning. `own` is its first batch from there on.
+func compacted(log *logstore.Log, m mark, own batch.Batch) bool {
+	epoch, end, err := log.CertainEndForEpoch(m.Epoch)
+	thinned := own.LastOffset() == m.Last && own.LeaderEpoch() == m.Epoch && (own.Count() < m.Count || own.HasDeleteHorizon())
+	return err == nil && log.Config().Compact && epoch == m.Epoch && end > m.Last && (own.BaseOffset() > m.Last || thinned)
+}

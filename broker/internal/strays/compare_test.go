@@ -1,0 +1,53 @@
+package strays
+
+import (
+	"testing"
+
+	"blumfeld/logstore"
+	"blumfeld/logstore/vfs"
+	"blumfeld/protocol/batch"
+)
+
+func TestCompare(t *testing.T) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	at := func(offset int64, epoch int32) mark { return markOf(batch.Empty(offset, offset, epoch)) }
+	other := at(1, 1)
+	other.CRC++
+	for name, c := range map[string]struct {
+		stray   []mark
+		compact bool
+		epoch   int32
+		found   int
+		err     error
+	}{
+		"the same":                             {stray: []mark{at(0, 1), at(1, 1)}, found: 2},
+		"other records in the same epoch":      {stray: []mark{at(0, 1), other}, compact: true, found: 1},
+		"a hole":                               {stray: []mark{at(2, 1), at(3, 1)}},
+		"compacted":                            {stray: []mark{at(2, 1), at(3, 1)}, compact: true, found: 2},
+		"compacted where the epoch is unknown": {stray: []mark{at(4, 1)}, compact: true},
+		"another epoch":                        {stray: []mark{at(5, 1)}},
+		"not committed":                        {stray: []mark{at(6, 2)}, err: errLater},
+		"beyond the end":                       {stray: []mark{at(7, 2)}},
+		"restored metadata":                    {stray: []mark{at(0, 1)}, epoch: 100_001},
+	} {
+		d, err := logstore.OpenDir(vfs.NewMem(nil), "/logs", logstore.DirOptions{Manual: true})
+		must(err)
+		config := logstore.DefaultConfig()
+		config.Compact = c.compact
+		log, err := d.Open("t", 0, [16]byte{1}, config)
+		must(err)
+		for _, m := range []mark{at(0, 1), at(1, 1), at(3, 1), at(5, 2), at(6, 2)} {
+			must(log.AppendAsFollower(batch.Empty(m.First, m.Last, m.Epoch)))
+		}
+		log.SetHighWatermark(6)
+		if a, err := compare(log, question{LeaderEpoch: c.epoch, Batches: c.stray, Ends: true}); a.Found != c.found || err != c.err {
+			t.Errorf("%s: %+v, %v", name, a, err)
+		}
+		must(d.Close())
+	}
+}

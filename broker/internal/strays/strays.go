@@ -1,0 +1,99 @@
+// Package strays owns what becomes of the folders that belong to no replica: a broker names them, deletes them for a user, and deletes by
+// itself those whose records the cluster provably has. It must not know how a folder became a stray, or how replicas are moved.
+package strays
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+
+	"blumfeld/broker/peer"
+	"blumfeld/broker/replica"
+	"blumfeld/internal/private"
+	"blumfeld/internal/verdict"
+	"blumfeld/logstore"
+	"blumfeld/security/acl"
+)
+
+// Keeper looks after the strays of one broker.
+type Keeper struct {
+	NodeID  int32
+	Set     *replica.Set
+	Connect func(broker int32) *peer.Peer
+	Rate    func() int64 // the bytes that leaders may read for a proof, per second
+	Logger  *slog.Logger
+}
+
+// Operations returns the handlers of the calls.
+func (k *Keeper) Operations() map[private.Op]private.Handler {
+	return map[private.Op]private.Handler{private.ListStrays: k.list, private.DeleteStrays: k.delete, private.CompareStray: k.serveComparison}
+}
+
+type stray struct {
+	logstore.Stray
+	dir *logstore.Dir
+}
+
+func (k *Keeper) find() (all []stray, _ error) {
+	for _, d := range k.Set.Dirs() {
+		found, err := d.Strays()
+		if err != nil && d.Offline() == nil {
+			return nil, err
+		}
+		for _, s := range found {
+			all = append(all, stray{s, d})
+		}
+	}
+	return all, nil
+}
+
+func (k *Keeper) describe(s stray) verdict.Stray {
+	return verdict.Stray{Broker: k.NodeID, Dir: s.dir.Path(), Folder: s.Folder, Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes}
+}
+
+func (k *Keeper) list(context.Context, private.Call, private.Rights) (any, []byte, error) {
+	all, err := k.find()
+	var out verdict.StrayList
+	for _, s := range all {
+		out.Strays = append(out.Strays, k.describe(s))
+	}
+	return out, nil, err
+}
+
+// delete returns the strays that it has deleted. The caller's names only select among the broker's own, so they never become paths.
+func (k *Keeper) delete(_ context.Context, c private.Call, rights private.Rights) (any, []byte, error) {
+	var folders []string
+	if err := json.Unmarshal(c.Args, &folders); err != nil {
+		return nil, nil, err
+	}
+	named := make(map[string]bool)
+	for _, folder := range folders {
+		named[folder] = true
+	}
+	all, err := k.find()
+	for _, s := range all {
+		if err == nil && named[s.Folder] {
+			err = rights.Check(acl.Delete, acl.Topic(s.Topic))
+		}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	var out verdict.StrayList
+	for _, s := range all {
+		if named[s.Folder] && k.remove(s, "a user has asked for it") {
+			out.Strays = append(out.Strays, k.describe(s))
+		}
+	}
+	return out, nil, nil
+}
+
+func (k *Keeper) remove(s stray, why string) bool {
+	err := s.dir.DeleteStray(s.Folder)
+	if err != nil {
+		k.Logger.Error("cannot delete a stray folder", "dir", s.dir.Path(), "folder", s.Folder, "err", err)
+	} else {
+		k.Logger.Warn("a stray folder is deleted", "dir", s.dir.Path(), "folder", s.Folder, "reason", why)
+	}
+	return err == nil
+}

@@ -1,0 +1,117 @@
+package strays
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/backoff"
+	"blumfeld/internal/private"
+	"blumfeld/protocol/batch"
+)
+
+var (
+	errLater = errors.New("the partition cannot give a proof now")
+	errLacks = errors.New("the leader cannot prove that it has all its records")
+)
+
+// Tidy deletes the strays of the replicas that were moved away before the image `start`, if their leaders have the records. It returns when
+// each is deleted or must stay.
+//
+// Deviation: Kafka keeps all strays for ever.
+func (k *Keeper) Tidy(ctx context.Context, start *metadata.Image) {
+	pauses := backoff.Backoff{Min: time.Second, Max: 5 * time.Minute}
+	if !slices.ContainsFunc(start.Brokers(), func(b metadata.Broker) bool { return b.ID != k.NodeID }) {
+		return
+	}
+	for applied := false; !applied; applied = k.Set.Image() != nil { // the first image makes the strays
+		if !backoff.Sleep(ctx, time.Second) {
+			return
+		}
+	}
+	open, _ := k.find() // the status shows the error
+	open = slices.DeleteFunc(open, func(s stray) bool {
+		p, ok := stateOf(start, s)
+		return !ok || slices.Contains(p.Replicas, k.NodeID)
+	})
+	for {
+		open = slices.DeleteFunc(open, func(s stray) bool {
+			switch err := k.prove(ctx, s); err {
+			case errLater:
+				return false
+			case nil:
+				k.remove(s, "the replica was moved, and the leader has its records")
+			default:
+				k.Logger.Info("a stray folder stays", "folder", s.Folder, "reason", err)
+			}
+			return true
+		})
+		if len(open) == 0 || !pauses.Wait(ctx) {
+			return
+		}
+	}
+}
+
+func stateOf(img *metadata.Image, s stray) (p metadata.PartitionState, ok bool) {
+	t, ok := img.TopicByID(s.TopicID)
+	if !ok || int(s.Partition) >= len(t.Partitions) {
+		return p, false
+	}
+	return t.Partitions[s.Partition], true
+}
+
+// prove lets the leader compare all batches of a stray with its own.
+func (k *Keeper) prove(ctx context.Context, s stray) error {
+	img := k.Set.Image()
+	if ctx.Err() != nil {
+		return errLater
+	}
+	p, ok := stateOf(img, s)
+	if !ok {
+		return errLacks
+	}
+	if !whole(p) || len(img.AwaitedBrokers()) > 0 {
+		return errLater
+	}
+	leader := k.Connect(p.Leader)
+	defer leader.Close()
+	send := func(in kmsg.Request) (kmsg.Response, error) {
+		ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+		defer cancel()
+		out, err := leader.Do(ctx, in, in.GetVersion())
+		return out.Body, err
+	}
+	q := question{Topic: s.TopicID, Partition: s.Partition, LeaderEpoch: p.LeaderEpoch}
+	ask := func() error {
+		for len(q.Batches) > 0 {
+			var a answer
+			if _, err := private.New(private.CompareStray, 0, q, nil).Do(send, &a); err != nil {
+				return errLater
+			}
+			if a.Found <= 0 || a.Found > len(q.Batches) {
+				return errLacks
+			}
+			q.Batches = q.Batches[a.Found:]
+			if !backoff.Sleep(ctx, time.Duration(a.Bytes)*time.Second/time.Duration(k.Rate())) {
+				return errLater
+			}
+		}
+		return nil
+	}
+	err := s.dir.WalkStray(s.Folder, func(b batch.Batch) (err error) {
+		if len(q.Batches) == maxBatches {
+			err = ask()
+		}
+		q.Batches = append(q.Batches, markOf(b))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	q.Ends = true
+	return ask()
+}

@@ -1,0 +1,24 @@
+package broker
+
+import (
+	"context"
+	"maps"
+
+	"blumfeld/broker/api"
+	"blumfeld/broker/config"
+	"blumfeld/broker/internal/strays"
+	"blumfeld/broker/settings"
+	"blumfeld/internal/background"
+)
+
+// keepStrays serves the calls about stray folders, and tidies up.
+func (n *node) keepStrays(deps *api.Deps) {
+	live := settings.NewLive(n.Values, n.controller.Image)
+	k := &strays.Keeper{
+		NodeID: deps.NodeID, Set: deps.Partitions, Connect: n.cluster.Peers().Broker, Logger: n.Logger,
+		Rate: func() int64 { return config.BalanceRate.Of(live.At(n.controller.Image())) },
+	}
+	maps.Copy(deps.Operations, k.Operations())
+	start := n.controller.Image()
+	n.parts.push(background.Go(func(ctx context.Context) { k.Tidy(ctx, start) }))
+}

@@ -1,0 +1,107 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/admin"
+	"blumfeld/cli/call"
+	"blumfeld/cli/terminal"
+	"blumfeld/internal/private"
+	"blumfeld/internal/verdict"
+	"blumfeld/internal/verdict/survey"
+)
+
+const noStrays = "There are no stray folders."
+
+func straysCommand(c *call.Call) *cobra.Command {
+	return parent(&cobra.Command{
+		Use: "strays", Short: "List or delete the folders that belong to no replica", Example: "  blumfeld cluster strays",
+		RunE: run(c, func(ctx context.Context, a *admin.Client, _ []string) error {
+			l, err := a.Layout(ctx)
+			if err != nil {
+				return err
+			}
+			var ids []int32
+			for _, n := range l.Nodes {
+				ids = append(ids, n.ID)
+			}
+			rows, gaps := survey.Strays(ctx, a, ids)
+			if len(rows) > 0 || len(gaps) == 0 {
+				err = printList(c, rows, noStrays, strayTable)
+			}
+			return cmp.Or(append(gaps, err)...)
+		}),
+	}, c.Asks(&cobra.Command{
+		Use: "delete BROKER [FOLDER...]", Short: "Delete these stray folders of a broker, or all, with their records", Args: cobra.MinimumNArgs(1),
+		ValidArgsFunction: completeBrokers(c), Example: "  blumfeld cluster strays delete 4",
+		RunE: run(c, func(ctx context.Context, a *admin.Client, args []string) error {
+			id, err := nodeID(args[0])
+			if err != nil {
+				return err
+			}
+			return deleteStrays(ctx, c, a, id, args[1:])
+		}),
+	}))
+}
+
+func deleteStrays(ctx context.Context, c *call.Call, a *admin.Client, id int32, folders []string) error {
+	l, err := a.Layout(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := findNode(l, id); err != nil {
+		return err
+	}
+	rows, gaps := survey.Strays(ctx, a, []int32{id})
+	if len(gaps) > 0 {
+		return gaps[0]
+	}
+	for _, folder := range folders {
+		if !slices.ContainsFunc(rows, func(s verdict.Stray) bool { return s.Folder == folder }) {
+			return call.Errorf(call.NotFound, "broker %d has no stray folder %q", id, folder).Try("See blumfeld cluster strays.")
+		}
+	}
+	if rows = slices.DeleteFunc(rows, func(s verdict.Stray) bool { return len(folders) > 0 && !slices.Contains(folders, s.Folder) }); len(rows) == 0 {
+		return printList(c, rows, noStrays, strayTable)
+	}
+	count := terminal.Count(len(rows), "stray folder")
+	err = c.Confirm(ctx, fmt.Sprintf("Delete %s?", count), func(t *terminal.Terminal) {
+		strayTable(t, rows)
+		t.Printf("They can have the last copy of records.\n")
+	})
+	if err != nil {
+		return err
+	}
+	send := func(in kmsg.Request) (kmsg.Response, error) { return admin.Ask[kmsg.Response](ctx, a, id, in) }
+	for chunk := range slices.Chunk(rows, 100) { // each folder costs a sync
+		var names []string
+		for _, s := range chunk {
+			names = append(names, s.Folder)
+		}
+		var deleted verdict.StrayList
+		if _, err := private.New(private.DeleteStrays, 0, names, nil).Do(send, &deleted); err != nil {
+			return err
+		}
+		if len(deleted.Strays) < len(chunk) {
+			return call.Errorf(call.Failed, "broker %d has not deleted all folders", id).Try("See its log, and blumfeld cluster strays.")
+		}
+	}
+	return c.Print(rows, func() error {
+		c.Printf("Deleted %s.\n", count)
+		return nil
+	})
+}
+
+func strayTable(t *terminal.Terminal, rows []verdict.Stray) error {
+	table := t.Table("broker", "directory", "folder", "size")
+	for _, s := range rows {
+		table.Row(s.Broker, s.Dir, s.Folder, size(s.Bytes))
+	}
+	return table.Flush()
+}

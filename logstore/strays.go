@@ -1,0 +1,103 @@
+package logstore
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"strings"
+
+	"blumfeld/protocol/batch"
+)
+
+// Stray is a log that MarkStray or CloseAsStray has kept.
+type Stray struct {
+	Folder    string
+	Topic     string // the folder has only the beginning of a very long name
+	Partition int32
+	TopicID   [16]byte // zero: unknown
+	Bytes     int64    // of the segments that can be read
+}
+
+// Strays returns the stray logs, sorted by folder.
+func (d *Dir) Strays() (strays []Stray, err error) {
+	if err := d.usable(); err != nil {
+		return nil, err
+	}
+	entries, err := d.fs.ReadDir(d.path)
+	for _, e := range entries {
+		tp, _, ok := parseSuffixedFolder(e.Name, strayFolderSuffix)
+		if !ok {
+			continue
+		}
+		// A folder that cannot be read must still be named.
+		s := Stray{Folder: e.Name, Topic: tp.topic, Partition: tp.partition}
+		s.TopicID, _ = readPartitionMetadata(d.fs, path.Join(d.path, e.Name, partitionMetadataFile))
+		files, _ := d.fs.ReadDir(d.file(e.Name))
+		for _, f := range files {
+			if strings.HasSuffix(f.Name, logSuffix) {
+				info, _ := d.fs.Stat(path.Join(d.path, e.Name, f.Name))
+				s.Bytes += info.Size
+			}
+		}
+		strays = append(strays, s)
+	}
+	return strays, err
+}
+
+// WalkStray calls `visit` with the header of each batch of a stray log, until an error. It fails if the folder can have further records.
+func (d *Dir) WalkStray(folder string, visit func(header batch.Batch) error) error {
+	files, err := d.fs.ReadDir(d.file(folder))
+	for i := 0; i < len(files) && err == nil; i++ {
+		switch name := path.Join(d.path, folder, files[i].Name); path.Ext(name) {
+		case logSuffix:
+			err = d.walkFile(name, visit)
+		case swapSuffix:
+			err = fmt.Errorf("%s is left from an interrupted compaction", name)
+		}
+	}
+	return err
+}
+
+func (d *Dir) walkFile(name string, visit func(batch.Batch) error) error {
+	f, err := d.fs.Open(name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	c := newCursor(f, name, 0, size)
+	defer c.close()
+	for err == nil {
+		var h header
+		if h, err = c.next(); err == io.EOF {
+			return nil
+		} else if err == nil {
+			err = visit(h.b)
+		}
+	}
+	return err
+}
+
+// DeleteStray deletes a stray log, if it still exists. The rename comes first, so a crash leaves no half of it.
+func (d *Dir) DeleteStray(folder string) error {
+	tp, _, ok := parseSuffixedFolder(folder, strayFolderSuffix)
+	if !ok || path.Base(folder) != folder {
+		return fmt.Errorf("%.300q is not a stray folder", folder)
+	}
+	if err := d.usable(); err != nil {
+		return err
+	}
+	deleted := d.suffixedFolder(tp, deleteFolderSuffix)
+	if err := d.fs.Rename(d.file(folder), d.file(deleted)); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	if err := d.SyncNames(); err != nil {
+		return err
+	}
+	d.later(func() { d.removeFolder(deleted) })
+	return nil
+}
