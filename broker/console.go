@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"blumfeld/broker/config"
 	"blumfeld/broker/console"
 	"blumfeld/broker/metrics"
 	"blumfeld/broker/peer"
@@ -34,7 +35,7 @@ func (n *node) pages(s *server.Server, site site, set *replica.Set, measured *me
 	}
 	listeners := n.webListeners()
 	return web.NewHandler(web.Options{
-		Listeners: listeners, Hosts: site.hosts(), Rights: rights, Now: n.Now, Warn: s.Logger().Warn,
+		Listeners: listeners, Hosts: append(site.hosts(), config.ConsoleHosts.Of(n.Values)...), Rights: rights, Now: n.Now, Warn: s.Logger().Warn,
 		Ready:     n.checkReady,
 		Readiness: func() any { return n.readiness() },
 		InSync:    func() error { return checkInSync(n.controller.Image().Topics(), id) },

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"strings"
+	_ "time/tzdata" // for TZ: the image has no time zones
 
 	"blumfeld/broker/config"
 	"blumfeld/cli/container"

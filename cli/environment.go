@@ -22,6 +22,8 @@ const (
 	passwordFileVariable = "CONSOLE_PASSWORD_FILE"
 	// The default of `--log-format`. It also works without `--container`.
 	logFormatVariable = "BLUMFELD_LOG_FORMAT"
+	// With `--container`: the default of `--secure`, `true` or `false`.
+	secureVariable = "BLUMFELD_SECURE"
 	// With `--container`: the default of `--join`.
 	joinVariable = "BLUMFELD_JOIN"
 	// With `--container`: the default of `--token-file`.

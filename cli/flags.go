@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -96,6 +97,11 @@ func newFlags(getenv func(string) string) *flags {
 // options returns what the parsed flags mean. `serves` is false for a subcommand.
 func (f *flags) options(serves bool, env environment) (o options, err error) {
 	o = options{trace: f.trace, debug: f.debug, container: f.container, temporary: serves && f.temporary, secure: f.secure}
+	if value := env.get(secureVariable); f.container && value != "" && !f.Changed("secure") {
+		if o.secure, err = strconv.ParseBool(value); err != nil {
+			return options{}, fmt.Errorf("%s=%.40q: write true or false", secureVariable, value)
+		}
+	}
 	if err := o.logLevel.UnmarshalText([]byte(f.level)); err != nil {
 		return options{}, fmt.Errorf("--log-level: %w", err)
 	}

@@ -42,7 +42,7 @@ const (
 	howToOpen = "Only programs on the broker's machine can see the console and /metrics without a password. They must use the host localhost, 127.0.0.1 " +
 		"or [::1], and no proxy.\nTo open both to other clients, set a password. Start the broker with --console FILE, or its container with " +
 		"-e CONSOLE_PASSWORD=...\n"
-	foreignHost = "The URL must have an IP address, a host name without a dot, or a host name in the broker's advertised.listeners.\n"
+	foreignHost = "The URL must have an IP address, a host name without a dot, or a host name in the broker's advertised.listeners or blumfeld.console.hosts.\n"
 )
 
 type loopbackKey struct{}

@@ -73,3 +73,45 @@ func TestNodePorts(t *testing.T) {
 		t.Errorf("pod 2 advertises %s, and has the Service %+v", address, service)
 	}
 }
+
+func TestValuesOfThePod(t *testing.T) {
+	t.Parallel()
+	const own = `{"labelSelector":{"matchLabels":{"app.kubernetes.io/instance":"kafka","app.kubernetes.io/name":"blumfeld"}},"topologyKey":"kubernetes.io/hostname"}`
+	for values, want := range map[string]string{
+		``: `"preferredDuringSchedulingIgnoredDuringExecution":[{"podAffinityTerm":` + own,
+		"spread: DoNotSchedule\naffinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: a}]}}": `[{"topologyKey":"a"},` + own,
+		`podLabels: {team: a, app.kubernetes.io/name: b}`:                                                                          `"app.kubernetes.io/name":"blumfeld","team":"a"`,
+		`priorityClassName: high`:                               `"priorityClassName":"high"`,
+		`env: [{name: TZ, value: UTC}]`:                         `{"name":"TZ","value":"UTC"}`,
+		`volumes: [{name: v, emptyDir: {}}]`:                    `{"emptyDir":{},"name":"v"}`,
+		`volumeMounts: [{name: v, mountPath: /v}]`:              `{"mountPath":"/v","name":"v"}`,
+		`consoleHosts: [a.example.com]`:                         `.cluster.local,a.example.com"`,
+		`stopWaitSeconds: 0`:                                    `"terminationGracePeriodSeconds":120`,
+		"stopWaitSeconds: null\nstopped: null\npodLabels: null": `"terminationGracePeriodSeconds":420`,
+	} {
+		if got := render(t, values, nil).find(t, "StatefulSet", release).Spec.Template; !strings.Contains(string(got), want) {
+			t.Errorf("%s: the pod lacks %s:\n%s", values, want, got)
+		}
+	}
+	for _, o := range render(t, secure+"fullnameOverride: other", nil) {
+		if !strings.HasPrefix(o.Metadata.Name, "other") {
+			t.Errorf("the %s %s ignores fullnameOverride", o.Kind, o.Metadata.Name)
+		}
+	}
+}
+
+func TestUpgradeWhileAPodIsDown(t *testing.T) {
+	t.Parallel()
+	set := render(t, "", nil).find(t, "StatefulSet", release)
+	const restart = "flags: [--log-level=info]\n"
+	for _, c := range []struct {
+		ready   int
+		values  string
+		refused bool
+	}{{2, restart, true}, {3, restart, false}, {0, restart, false}, {2, restart + "forceUpdate: true", false}, {2, "replicas: 4\nstopped: [1]", false}} {
+		set.Status.ReadyReplicas = c.ready
+		if _, err := manifests(t, c.values, objects{set}); (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), "majority") {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}

@@ -37,7 +37,10 @@ type template struct {
 				Name          string
 				ContainerPort int
 			}
-			VolumeMounts                                []struct{ Name, MountPath string }
+			VolumeMounts []struct{ Name, MountPath string }
+			Lifecycle    struct {
+				PreStop struct{ Exec struct{ Command []string } }
+			}
 			StartupProbe, ReadinessProbe, LivenessProbe probe
 		}
 		Volumes []volume
@@ -54,13 +57,14 @@ type variable struct {
 
 type volume struct {
 	Name      string
+	EmptyDir  *struct{}
 	ConfigMap struct{ Name string }
 	Secret    struct{ SecretName string }
 }
 
 type probe struct{ HTTPGet struct{ Port, Path string } }
 
-// pod is one run of a pod. Its root directory has only the program and the volumes, and its user can write only to the claimed volume.
+// pod is one run of a pod. Its root directory has only the program, a shell and the volumes, and its user can write only to the claimed volume.
 type pod struct {
 	template
 	t              *testing.T
@@ -87,6 +91,16 @@ func newPod(c *cluster, index, host int, zone string) *pod {
 	p.write("/etc/hosts", fmt.Appendf(nil, "127.0.0.1 localhost\n%s %s.%s.%s.svc%s %[2]s\n", p.ip, p.name, p.subdomain, space, domain))
 	check(p.t, os.MkdirAll(p.root+"/usr/bin", 0o755))
 	check(p.t, os.Link(os.Getenv("BLUMFELD"), p.root+"/usr/bin/blumfeld"))
+	for _, name := range strings.Fields("sh grep sleep xargs date timeout wget") {
+		check(p.t, os.Link(os.Getenv("BUSYBOX"), p.root+"/usr/bin/"+name))
+	}
+	for _, name := range []string{"/proc", "/dev"} { // busybox needs both
+		check(p.t, os.Mkdir(p.root+name, 0o755))
+	}
+	check(p.t, syscall.Mknod(p.root+"/dev/null", syscall.S_IFCHR, 1<<8|3))
+	check(p.t, os.Chmod(p.root+"/dev/null", 0o666))
+	check(p.t, syscall.Mount("proc", p.root+"/proc", "proc", syscall.MS_RDONLY, ""))
+	p.t.Cleanup(func() { syscall.Unmount(p.root+"/proc", syscall.MNT_DETACH) })
 	for _, m := range p.Spec.Containers[0].VolumeMounts {
 		if m.Name == set.Spec.VolumeClaimTemplates[0].Metadata.Name {
 			check(p.t, os.MkdirAll(p.root+m.MountPath, 0o755))
@@ -109,6 +123,11 @@ func (p *pod) write(path string, data []byte) {
 
 // project gives a Secret or ConfigMap the links that it has in Kubernetes.
 func (p *pod) project(v volume, dir string) {
+	if v.EmptyDir != nil {
+		check(p.t, os.MkdirAll(p.root+dir, 0o777))
+		check(p.t, os.Chmod(p.root+dir, 0o777))
+		return
+	}
 	kind, name := "ConfigMap", v.ConfigMap.Name
 	if name == "" {
 		kind, name = "Secret", v.Secret.SecretName
@@ -176,7 +195,7 @@ func (p *pod) line() []string {
 }
 
 func (p *pod) start() {
-	log, err := os.Create(p.root + "/log")
+	log, err := os.OpenFile(p.root+"/log", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	check(p.t, err)
 	defer log.Close()
 	cmd := p.launch(log, p.line()...)

@@ -29,6 +29,7 @@ const (
 type object struct {
 	Kind     string
 	Metadata meta
+	Status   struct{ ReadyReplicas int }
 	Data     map[string]string
 	Spec     struct {
 		// Of a Service.
@@ -82,16 +83,22 @@ func helm(t *testing.T, values string, args ...string) ([]byte, error) {
 	return out, err
 }
 
-// render returns the manifests of an upgrade. The function `lookup` of the chart finds the Secrets in `existing`.
-func render(t *testing.T, values string, existing objects) (all objects) {
+// manifests returns the manifests of an upgrade. The function `lookup` of the chart finds the Secrets and the StatefulSet in `existing`.
+func manifests(t *testing.T, values string, existing objects) ([]byte, error) {
 	t.Helper()
 	server := httptest.NewServer(apiServer(existing))
 	defer server.Close()
 	config := filepath.Join(t.TempDir(), "config")
 	check(t, os.WriteFile(config, fmt.Appendf(nil,
 		"{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: %q}}]}", server.URL), 0o600))
-	out, err := helm(t, "image: blumfeld\n"+values, "template", release, "--kubeconfig", config, "--dry-run=server", "--is-upgrade",
+	return helm(t, "image: blumfeld\n"+values, "template", release, "--kubeconfig", config, "--dry-run=server", "--is-upgrade",
 		"--disable-openapi-validation", "--kube-version", "1.28.0")
+}
+
+// render returns the objects in the manifests.
+func render(t *testing.T, values string, existing objects) (all objects) {
+	t.Helper()
+	out, err := manifests(t, values, existing)
 	check(t, err)
 	documents := yaml.NewDecoder(bytes.NewReader(out))
 	documents.SetStrict(true)
@@ -144,6 +151,12 @@ func apiServer(existing objects) http.Handler {
 	}
 	pages["/apis"] = m{"groups": groups}
 	for _, o := range existing {
+		if o.Kind == "StatefulSet" {
+			pages["/apis/apps/v1/namespaces/"+space+"/statefulsets/"+o.Metadata.Name] = m{
+				"apiVersion": "apps/v1", "kind": o.Kind, "metadata": m{"annotations": o.Metadata.Annotations},
+				"spec": m{"replicas": o.Spec.Replicas}, "status": m{"readyReplicas": o.Status.ReadyReplicas},
+			}
+		}
 		if o.Kind == "Secret" {
 			pages["/api/v1/namespaces/"+space+"/secrets/"+o.Metadata.Name] = m{"apiVersion": "v1", "kind": o.Kind, "data": o.Data}
 		}

@@ -1,4 +1,4 @@
-# See docs/kubernetes.md. A change of `replicas` or `newCluster` restarts no pod.
+# See docs/kubernetes.md. A change of `replicas`, `newCluster` or `stopped` restarts no pod.
 
 # Required: the name and tag under which you have pushed the result of `make image`.
 image: ""
@@ -10,6 +10,14 @@ replicas: 3
 newCluster: true
 # A Secret with the keys join-secret and console-password. Without it, the chart creates one.
 existingSecret: ""
+# The name of the objects, instead of that of the release. Choose it at the installation: another name has other volumes.
+fullnameOverride: ""
+# The numbers of the pods that start without their broker, for commands such as recover-quorum.
+stopped: []
+# Allow an upgrade that restarts the pods while one is not ready.
+forceUpdate: false
+# Further host names of the console, such as that of an Ingress.
+consoleHosts: []
 
 # Broker properties, for example `num.partitions: 6`.
 properties: {}
@@ -48,9 +56,17 @@ podSecurityContext:
   fsGroupChangePolicy: OnRootMismatch # otherwise each start visits all files, and opens the node's keys to the group
   seccompProfile: { type: RuntimeDefault }
 terminationGracePeriodSeconds: 120
+# Before that time, a pod that must stop waits so long for pods that are not ready.
+stopWaitSeconds: 300
 # ScheduleAnyway prefers different zones and machines, and DoNotSchedule insists on them.
 spread: ScheduleAnyway
 podAnnotations: {}
+podLabels: {}
+priorityClassName: ""
+# Further entries for the pod and its container, in the form of Kubernetes.
+env: []
+volumes: []
+volumeMounts: []
 nodeSelector: {}
 tolerations: []
 affinity: {}

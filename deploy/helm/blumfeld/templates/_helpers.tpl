@@ -1,15 +1,38 @@
+{{- /* An upgrade with --reuse-values lacks the values that are newer than the release. So the templates have defaults for these. */}}
+{{- define "blumfeld.name" -}}
+{{ .Values.fullnameOverride | default .Release.Name }}
+{{- end }}
+
+{{- /* The user's affinity, and the rule for machines. The constraints for spreading skip each node that has no zone. */}}
+{{- define "blumfeld.affinity" -}}
+{{- $all := deepCopy (.Values.affinity | default dict) }}
+{{- $anti := $all.podAntiAffinity | default dict }}
+{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "blumfeld.selector" . | fromYaml)) }}
+{{- $key := "requiredDuringSchedulingIgnoredDuringExecution" }}
+{{- if eq .Values.spread "ScheduleAnyway" }}
+  {{- $key = "preferredDuringSchedulingIgnoredDuringExecution" }}
+  {{- $term = dict "weight" 100 "podAffinityTerm" $term }}
+{{- end }}
+{{- set $all "podAntiAffinity" (set $anti $key (append (get $anti $key | default list) $term)) | toJson }}
+{{- end }}
+
+{{- /* It changes with the values that restart the pods. */}}
+{{- define "blumfeld.podDigest" -}}
+{{ list .Chart.Version (omit .Values "replicas" "newCluster" "stopped" "forceUpdate" "storage" "global") | toJson | sha256sum }}
+{{- end }}
+
 {{- define "blumfeld.selector" -}}
 app.kubernetes.io/name: blumfeld
-app.kubernetes.io/instance: {{ .Release.Name | quote }}
+app.kubernetes.io/instance: {{ include "blumfeld.name" . | quote }}
 {{- end }}
 
 {{- /* What follows the name of a pod in its host name. It needs no cluster domain, which pods have in their search list. */}}
 {{- define "blumfeld.domain" -}}
-{{ .Release.Name }}-pods.{{ .Release.Namespace }}.svc
+{{ include "blumfeld.name" . }}-pods.{{ .Release.Namespace }}.svc
 {{- end }}
 
 {{- define "blumfeld.secret" -}}
-{{ .Values.existingSecret | default (printf "%s-cluster" .Release.Name) }}
+{{ .Values.existingSecret | default (printf "%s-cluster" (include "blumfeld.name" .)) }}
 {{- end }}
 
 {{- define "blumfeld.protocol" -}}
@@ -32,6 +55,8 @@ listeners: INSIDE://:9092{{ if $outside }},OUTSIDE://:9094{{ end }}
 advertised.listeners: INSIDE://$(POD_NAME).{{ include "blumfeld.domain" . }}:9092{{ if $outside }},OUTSIDE://${dir:/etc/blumfeld/config:outside-$(POD_INDEX)}{{ end }}
 listener.security.protocol.map: INSIDE:{{ $protocol }},OUTSIDE:{{ $protocol }}
 inter.broker.listener.name: INSIDE
+{{- $service := printf "%s.%s" (include "blumfeld.name" .) .Release.Namespace }}
+blumfeld.console.hosts: {{ $service }}.svc,{{ $service }}.svc.cluster.local{{ range .Values.consoleHosts }},{{ . }}{{ end }}
 config.providers: dir
 config.providers.dir.class: org.apache.kafka.common.config.provider.DirectoryConfigProvider
 {{- if and .Values.tls.secret .Values.tls.keystore }}
@@ -55,7 +80,7 @@ blumfeld.bootstrap.users: {{ range concat .admins .others | uniq }} SCRAM-SHA-51
 {{- $v := .Values }}
 {{- if not $v.image }}
   {{- fail "set image to the name and tag under which you have pushed the result of `make image`" }}
-{{- else if not (regexMatch "^[a-z][-a-z0-9]{0,49}$" .Release.Name) }}
+{{- else if not (regexMatch "^[a-z][-a-z0-9]{0,49}$" (include "blumfeld.name" .)) }}
   {{- fail "the name of the release names the Services: begin it with a letter, use no dot, and at most 50 characters" }}
 {{- else if and (not $v.newCluster) (eq (int $v.replicas) 1) }}
   {{- fail "a single pod has no cluster to join: set newCluster to true" }}
@@ -69,6 +94,13 @@ blumfeld.bootstrap.users: {{ range concat .admins .others | uniq }} SCRAM-SHA-51
     {{- fail "set outside.port to the first of some free node ports, such as 30900" }}
   {{- end }}
 {{- end }}{{ end }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "blumfeld.name" .) }}
+  {{- $ready := int (dig "status" "readyReplicas" 0 .) }}
+  {{- $restarts := ne (dig "metadata" "annotations" "blumfeld/pods" "" .) (include "blumfeld.podDigest" $) }}
+  {{- if and $restarts (gt $ready 0) (lt $ready (int .spec.replicas)) (not $v.forceUpdate) }}
+    {{- fail "a pod is not ready, and the restart of another one can cost the majority: repair it first, or set forceUpdate for this upgrade" }}
+  {{- end }}
+{{- end }}
 {{- $own := include "blumfeld.properties" . | fromYaml }}
 {{- range $key, $_ := $v.properties }}
   {{- if or (hasKey $own $key) (regexMatch "^(broker\\.id|log\\.dir|metadata\\.log\\.dir|process\\.roles|controller\\.(listener\\.names|quorum\\.(voters|bootstrap\\.servers)))$" $key) }}

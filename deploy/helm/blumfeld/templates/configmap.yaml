@@ -1,4 +1,4 @@
-{{- $name := .Release.Name }}
+{{- $name := (include "blumfeld.name" .) }}
 {{- $domain := include "blumfeld.domain" . }}
 {{- $first := printf "%s-0.%s:9092" $name $domain }}
 {{- $any := printf "%s.%s.svc:9092" $name .Release.Namespace -}}
@@ -15,6 +15,8 @@ data:
   outside-{{ $id }}: "{{ replace "{id}" (toString $id) $.Values.outside.host }}:{{ include "blumfeld.outsidePort" (list $.Values.outside $id) }}"
   {{- end }}
   {{- end }}{{ end }}
+  stopped: {{ .Values.stopped | default list | toJson | quote }}
+  {{- (.Files.Glob "scripts/*").AsConfig | nindent 2 }}
   # For commands in a pod.
   client.properties: |
     config.providers=env,dir

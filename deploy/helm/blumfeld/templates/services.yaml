@@ -2,7 +2,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name | quote }}
+  name: {{ include "blumfeld.name" . | quote }}
   labels: {{- include "blumfeld.selector" . | nindent 4 }}
 spec:
   selector: {{- include "blumfeld.selector" . | nindent 4 }}
@@ -12,7 +12,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-pods
+  name: {{ include "blumfeld.name" . }}-pods
   labels: {{- include "blumfeld.selector" . | nindent 4 }}
 spec:
   clusterIP: None
@@ -26,14 +26,14 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ $.Release.Name }}-outside-{{ $id }}
+  name: {{ include "blumfeld.name" $ }}-outside-{{ $id }}
   labels: {{- include "blumfeld.selector" $ | nindent 4 }}
   annotations: {{ toJson $.Values.outside.annotations | replace "{id}" (toString $id) }}
 spec:
   type: {{ $.Values.outside.type }}
   publishNotReadyAddresses: true # a broker leads some partitions while it catches up with others
   selector: {{- include "blumfeld.selector" $ | nindent 4 }}
-    statefulset.kubernetes.io/pod-name: {{ $.Release.Name }}-{{ $id }}
+    statefulset.kubernetes.io/pod-name: {{ include "blumfeld.name" $ }}-{{ $id }}
   ports:
     - name: outside
       port: {{ $port }}

@@ -1,29 +1,34 @@
 {{- include "blumfeld.check" . -}}
+{{- $wait := ternary .Values.stopWaitSeconds 300 (hasKey .Values "stopWaitSeconds") | int -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name | quote }}
+  name: {{ include "blumfeld.name" . | quote }}
   labels: {{- include "blumfeld.selector" . | nindent 4 }}
+  annotations: { blumfeld/pods: {{ include "blumfeld.podDigest" . | quote }} }
 spec:
   replicas: {{ .Values.replicas }}
-  serviceName: {{ .Release.Name }}-pods
+  serviceName: {{ include "blumfeld.name" . }}-pods
   podManagementPolicy: Parallel # no pod becomes ready before a majority of the voters runs
   selector:
     matchLabels: {{- include "blumfeld.selector" . | nindent 6 }}
   # Each change below restarts the pods. So what depends on their number is in the ConfigMap.
   template:
     metadata:
-      labels: {{- include "blumfeld.selector" . | nindent 8 }}
+      labels: {{ merge (include "blumfeld.selector" . | fromYaml) (.Values.podLabels | default dict) | toJson }}
       annotations: {{ toJson .Values.podAnnotations }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false # the broker would read KAFKA_* of a Service as properties
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ add .Values.terminationGracePeriodSeconds $wait }} # it includes preStop
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
       securityContext: {{ toJson .Values.podSecurityContext }}
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
       nodeSelector: {{ toJson .Values.nodeSelector }}
       tolerations: {{ toJson .Values.tolerations }}
-      affinity: {{ toJson .Values.affinity }}
+      affinity: {{ include "blumfeld.affinity" . }}
       topologySpreadConstraints:
         {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
         - topologyKey: {{ . }}
@@ -35,7 +40,7 @@ spec:
       containers:
         - name: blumfeld
           image: {{ .Values.image | quote }}
-          command: [blumfeld]
+          command: [sh, /etc/blumfeld/config/start]
           args:
             - --container
             - --join=$(JOIN)
@@ -58,13 +63,19 @@ spec:
             - name: POD_ZONE # empty unless Kubernetes copies the label of the node to the pod
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - name: JOIN
-              valueFrom: { configMapKeyRef: { name: {{ .Release.Name | quote }}, key: join } }
+              valueFrom: { configMapKeyRef: { name: {{ include "blumfeld.name" . | quote }}, key: join } }
             {{- if not .Values.users.secret }}
             - name: CONSOLE_PASSWORD_FILE
               value: /etc/blumfeld/cluster/console-password
             {{- end }}
             - name: BLUMFELD_COMMAND_CONFIG
               value: /etc/blumfeld/config/client.properties
+            {{- range .Values.env }}
+            - {{ toJson . }}
+            {{- end }}
+          lifecycle:
+            preStop:
+              exec: { command: [sh, /etc/blumfeld/config/before-stop, "{{ $wait }}", {{ include "blumfeld.domain" . }}] }
           ports:
             - { name: kafka, containerPort: 9092 }
             {{- if .Values.outside.host }}
@@ -93,13 +104,21 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /var/lib/kafka }
+            - { name: tmp, mountPath: /tmp }
+            {{- range .Values.volumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
             - { name: config, mountPath: /etc/blumfeld/config, readOnly: true }
             {{- $secrets := dict "cluster" (include "blumfeld.secret" .) "tls" .Values.tls.secret "users" .Values.users.secret }}
             {{- range $name, $secret := $secrets }}{{ if $secret }}
             - { name: {{ $name }}, mountPath: /etc/blumfeld/{{ $name }}, readOnly: true }
             {{- end }}{{ end }}
       volumes:
-        - { name: config, configMap: { name: {{ .Release.Name | quote }} } }
+        - { name: tmp, emptyDir: {} }
+        {{- range .Values.volumes }}
+        - {{ toJson . }}
+        {{- end }}
+        - { name: config, configMap: { name: {{ include "blumfeld.name" . | quote }} } }
         {{- range $name, $secret := $secrets }}{{ if $secret }}
         - { name: {{ $name }}, secret: { secretName: {{ quote $secret }} } }
         {{- end }}{{ end }}
@@ -115,7 +134,7 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name | quote }}
+  name: {{ include "blumfeld.name" . | quote }}
   labels: {{- include "blumfeld.selector" . | nindent 4 }}
 spec:
   maxUnavailable: 1
