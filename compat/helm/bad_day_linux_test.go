@@ -49,7 +49,7 @@ func TestBadDay(t *testing.T) {
 	if out, err := first.exec("sh /etc/blumfeld/config/node recover-quorum 0"); err != nil || !strings.Contains(out, "the only one") {
 		t.Fatalf("recover-quorum: %v\n%s", err, out)
 	}
-	c.scale(common + "newCluster: false")
+	c.upgrade(common + "newCluster: false")
 	first.write("/etc/blumfeld/config/stopped", []byte(c.objects.find(t, "ConfigMap", release).Data["stopped"]))
 	first.awaitReady()
 	c.start(1)
