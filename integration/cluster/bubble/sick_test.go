@@ -61,8 +61,11 @@ func (c filtered) Write(p []byte) (int, error) {
 // newWard starts the nodes. In a directory that hangs, only the calls of retention do: a wait for the lock of a log would stop fake time.
 func newWard(c *nodes) *ward {
 	w := &ward{nodes: c}
+	for _, n := range c.node { // the first node to start gives the cluster its default
+		n.properties = append(n.properties, "min.insync.replicas=2")
+	}
 	for i, n := range c.node[:3] {
-		n.properties = append(n.properties, "min.insync.replicas=2", "log.dirs=/memory/second,"+dataDir, "leader.imbalance.check.interval.seconds=1",
+		n.properties = append(n.properties, "log.dirs=/memory/second,"+dataDir, "leader.imbalance.check.interval.seconds=1",
 			"log.retention.check.interval.ms=500", "offsets.topic.num.partitions=3")
 		n.inject = func(op vfs.Op) error {
 			hangs := op.Path == dataDir && w.hangs[i].Load() && strings.Contains(string(debug.Stack()), "(*Housekeeper).retain")
