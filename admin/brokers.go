@@ -104,10 +104,22 @@ func (l *Layout) Node(id int32) (*Node, error) {
 // Layout returns the brokers and the topics. A broker that hangs delays it by two seconds.
 func (c *Client) Layout(ctx context.Context) (*Layout, error) {
 	m, err := c.survey(ctx, nil)
+	if err == nil && len(c.brokers) > 0 && seemsOutdated(m) {
+		c.home = c.kafka.Broker(int(c.brokers[0].ID))
+		m, err = c.survey(ctx, nil)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return c.LayoutOf(ctx, m)
+}
+
+// seemsOutdated reports whether an ISR has an unlisted broker beside others. A broker that cannot learn its successors leaves itself out like this.
+func seemsOutdated(m *Metadata) bool {
+	unlisted := func(id int32) bool { return !slices.ContainsFunc(m.Brokers, func(b Broker) bool { return b.ID == id }) }
+	return slices.ContainsFunc(m.Topics, func(t *Topic) bool {
+		return slices.ContainsFunc(t.Partitions, func(p *Partition) bool { return len(p.ISR) > 1 && slices.ContainsFunc(p.ISR, unlisted) })
+	})
 }
 
 // LayoutOf adds the dead brokers to the result of Metadata. It asks no other broker, so a broker is Silent only if an earlier read has found it so.
