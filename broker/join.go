@@ -46,6 +46,9 @@ type JoinOptions struct {
 // joins again with its id and its logs. Call it before Run.
 func Enter(ctx context.Context, c Config) error {
 	c, o := c.complete(), c.Join
+	if err := c.leaveSecondCluster(); err != nil {
+		return err
+	}
 	k, err := join.OpenKeyring(c.folder(), c.Now)
 	damaged := errors.Is(err, join.ErrDamaged)
 	if err != nil && !damaged || len(o.Addresses) == 0 {
@@ -253,7 +256,9 @@ func (n *node) joinOptions() (o cluster.JoinOptions, err error) {
 		}
 	}
 	n.keyring, err = join.OpenKeyring(n.folder(), n.Now)
-	o.Keyring = n.keyring
+	if o.Keyring = n.keyring; err == nil {
+		o.Infant, o.Called = n.guardInfancy()
+	}
 	return o, err
 }
 

@@ -120,23 +120,22 @@ func (c Config) servePause(ctx context.Context, p *pause) error {
 	return nil
 }
 
-// leaveSecondCluster moves all that a paused node has written into a folder, so that the node can join.
+// leaveSecondCluster renames all that a paused node has written, so that the node can join.
 func (c Config) leaveSecondCluster() error {
 	p, err := c.paused()
 	if p == nil || len(c.Join.Addresses) == 0 {
 		return err
 	}
-	name := "before-join-" + c.Now().UTC().Format("20060102T150405Z")
+	suffix := ".before-join-" + c.Now().UTC().Format("20060102T150405Z")
 	for _, path := range c.contents() {
 		if path == c.pausePath() || slices.Contains(p.Foreign, path) {
 			continue
 		}
-		kept := filepath.Join(filepath.Dir(path), name)
-		err := cmp.Or(c.FS.MkdirAll(kept), c.FS.Rename(path, filepath.Join(kept, filepath.Base(path))), c.FS.SyncDir(kept), c.FS.SyncDir(filepath.Dir(path)))
+		err := cmp.Or(c.FS.Rename(path, path+suffix), c.FS.SyncDir(filepath.Dir(path)))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // the directory of the metadata can be listed twice
 			return err
 		}
 	}
-	c.Logger.Warn("this node joins, and keeps what it has written before its pause in a folder of each directory", "folder", name)
+	c.Logger.Warn("this node joins, and keeps what it has written before its pause under other names", "suffix", suffix)
 	return c.endPause()
 }

@@ -31,6 +31,9 @@ type JoinOptions struct {
 	Secret    join.Token             // see join.Service
 	Gift      func() ([]byte, error) // see join.Service
 	Fail      func(error)            // ends the node
+	// While Infant is true, Called gets each host that takes this single node for a member of its cluster. Both can be nil.
+	Infant func() bool
+	Called func(host string)
 }
 
 // Joinable is the Node of a broker without a configured list of voters. It is alone until it admits the first newcomer, and is then a Member
@@ -55,9 +58,9 @@ func newJoinable(n node) *Joinable {
 	n.dialers = dialers{brokers: n.nodeDialer(join.Broker), controllers: n.nodeDialer(join.Controller)}
 	j := &Joinable{Member: Member{node: n}, keyring: k, clustered: make(chan struct{})}
 	j.ctx, j.cancel = context.WithCancel(context.Background())
-	j.entrance = &entrance{keyring: k, listener: o.Listener}
+	j.entrance = &entrance{keyring: k, listener: o.Listener, infant: o.Infant, called: o.Called}
 	j.gate = server.NewGate(o.Listener, server.GateOptions{
-		Expects: k.Expects, Prefix: join.Prefix, Receive: j.entrance.receive, Places: settings.DescriptorsOf(n.opts.Values).Gate(), Logger: n.opts.Logger,
+		Expects: j.entrance.expects, Prefix: join.Prefix, Receive: j.entrance.receive, Places: settings.DescriptorsOf(n.opts.Values).Gate(), Logger: n.opts.Logger,
 	})
 	j.entrance.logger = j.gate.Logger()
 	j.entrance.service = &join.Service{

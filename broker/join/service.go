@@ -80,7 +80,7 @@ func (s *Service) answer(ctx context.Context, in request, client *x509.Certifica
 	}
 	if in.Op == opRoster { // also for a node that was removed: this is how it learns of it
 		if in.Roster != nil && len(in.Roster.VotingMembers()) > 0 && st.check(client) == nil {
-			k.learn(*in.Roster)
+			k.hear(ctx, s.Network, *in.Roster)
 		}
 		if caller, ok := st.roster.byKey(keyOf(client.PublicKey)); ok && in.Self.Port != 0 {
 			s.meet(ctx, in.Self.Of(caller), &out)

@@ -158,7 +158,7 @@ func (u Upkeep) askMembers(ctx context.Context, in request) map[Key]response {
 		asking.Go(func() {
 			out, other, err := exchange(ctx, u.Network, address, k.ClientTLS(members), in)
 			if err == nil && out.Roster != nil && len(out.Roster.VotingMembers()) > 0 {
-				k.learn(*out.Roster)
+				k.hear(ctx, u.Network, *out.Roster)
 			}
 			if err == nil && !k.key.Load().PublicKey.Equal(other.PublicKey) {
 				mu.Lock()
