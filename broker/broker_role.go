@@ -55,7 +55,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 		n.certificates.Apply(v)
 	}
 	configure(n.controller.Image())
-	if err := n.cluster.Join(ctx, cluster.Broker{Endpoints: site.endpoints, Dirs: n.dirs, Set: p.set, Live: live, Server: s, Replication: p.replication}); err != nil {
+	if err := n.joinAsWitness(ctx, cluster.Broker{Endpoints: site.endpoints, Dirs: n.dirs, Set: p.set, Live: live, Server: s, Replication: p.replication}); err != nil {
 		return Started{}, err
 	}
 	if err := c.Start(ctx); err != nil {

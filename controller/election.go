@@ -118,6 +118,9 @@ func changePartition(p metadata.PartitionState, c partitionChange) (metadata.Par
 	if leader != p.Leader || replicaLeft || c.reelect && leader != metadata.NoLeader {
 		next.Leader = leader
 		for _, o := range p.Offers { // a log can be ahead of rebuilt metadata
+			if p.Undecided() {
+				o.LeaderEpoch += metadata.EpochGap
+			}
 			next.LeaderEpoch = max(next.LeaderEpoch, o.LeaderEpoch)
 		}
 		next.LeaderEpoch++

@@ -30,6 +30,7 @@ type follower struct {
 	store     store.Store
 	log       *slog.Logger
 	published atomic.Pointer[publication]
+	guard     atomic.Pointer[func(context.Context, int64) error]
 
 	mu sync.Mutex
 	// The newest Image shows all changes up to the revision `known`. The Image's own revision can be lower, because some revisions
@@ -77,9 +78,13 @@ const (
 // run publishes an Image for each batch of changes. If the watch ends early, it reads all metadata again.
 func (f *follower) run(ctx context.Context, r *metadata.Replay) {
 	pauses := backoff.Backoff{Min: minReloadPause, Max: maxReloadPause}
-	for ctx.Err() == nil {
+	for again := false; ctx.Err() == nil; again = true {
 		watch, stop := context.WithCancel(ctx)
 		for batch := range f.store.Watch(watch, metadata.Prefix, r.Image().Revision()+1) {
+			if (again || batch.Resumed) && f.checkStore(ctx) != nil {
+				break
+			}
+			again = false
 			if len(batch.Events) > 0 {
 				f.publish(r.Apply(batch.Events))
 				pauses.Reset()
@@ -91,6 +96,9 @@ func (f *follower) run(ctx context.Context, r *metadata.Replay) {
 			return
 		}
 		fresh, err := load(ctx, f.store, f.log)
+		if err == nil {
+			err = f.checkStore(ctx)
+		}
 		if err == nil && fresh.Image().Revision() >= r.Image().Revision() {
 			f.log.Info("all metadata was read again", "revision", fresh.Image().Revision(), "behind", fresh.Image().Revision()-r.Image().Revision())
 			if fresh.Image().Revision() > r.Image().Revision() {
@@ -105,6 +113,23 @@ func (f *follower) run(ctx context.Context, r *metadata.Replay) {
 		}
 		backoff.Sleep(ctx, pause)
 	}
+}
+
+// Guard sets a function that must accept the store after each interruption of the watch, because an old copy can have taken its place. It gets
+// the newest known revision. While it returns an error, the Image stays as it is.
+func (c *Controller) Guard(accept func(ctx context.Context, known int64) error) {
+	c.follower.guard.Store(&accept)
+}
+
+func (f *follower) checkStore(ctx context.Context) error {
+	accept := f.guard.Load()
+	if accept == nil {
+		return nil
+	}
+	f.mu.Lock()
+	known := f.known
+	f.mu.Unlock()
+	return (*accept)(ctx, known)
 }
 
 // publish makes img the newest Image. Only one goroutine at a time may call it.

@@ -21,7 +21,13 @@ import (
 //
 // Errors: UnsupportedVersion if the cluster uses a level that this program does not support; RequestTimedOut if ctx ended.
 func (c *Controller) Announce(ctx context.Context) error {
-	rev, err := c.update(ctx, c.planAnnouncement)
+	rev, err := c.update(ctx, func(img *metadata.Image) ([]store.Cond, []store.Op, error) {
+		conds, ops, err := c.planAnnouncement(img)
+		if b, _ := img.Broker(c.opts.NodeID); b.Awaited() { // a rebuild cannot know that this voter has no logs
+			ops = append(ops, store.Delete(metadata.BrokerKey(b.ID)))
+		}
+		return conds, ops, err
+	})
 	if err == nil {
 		_, err = c.WaitRevision(ctx, rev)
 	}

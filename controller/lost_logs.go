@@ -98,7 +98,7 @@ func (c *Controller) OfferLogs(ctx context.Context, end func(t *metadata.Topic, 
 		b, _ := img.Broker(me)
 		epoch, offset, ok := end(t, partition)
 		offer := metadata.Offer{Replica: me, BrokerEpoch: b.Epoch, LeaderEpoch: epoch, End: offset}
-		if !ok || b.Unclean || b.Epoch != c.epoch.Load() || slices.Contains(p.Offers, offer) {
+		if !ok || b.Unclean || b.Epoch != c.epoch.Load() || slices.Contains(p.Offers, offer) || p.Undecided() && len(img.AwaitedBrokers()) > 0 {
 			return p, false
 		}
 		p.Offers = append(slices.DeleteFunc(slices.Clone(p.Offers), func(o metadata.Offer) bool { return o.Replica == me }), offer)

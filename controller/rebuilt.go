@@ -12,38 +12,30 @@ import (
 	"blumfeld/controller/store"
 )
 
-// Metadata from a backup, or from the logs of one broker, is only a hint. The logs of all brokers decide:
+// Metadata from a backup, from an old copy, or from the logs of one broker, is only a hint. The logs of all brokers decide:
 //
-//  1. AwaitBrokers takes the leaders away, and registers a placeholder for each broker.
+//  1. Undecide takes the leaders away, and each broker gets the placeholder metadata.AwaitedBroker.
 //  2. Each broker calls ClaimLogs before its registration replaces the placeholder. Or a user unregisters it.
 //  3. When no placeholder is left, the replicas offer their logs as after a crash, and the longest one leads.
 
-// rebuiltEpochGap is added to leader epochs, because clients and share groups can know later ones than the metadata and the logs.
-const rebuiltEpochGap = 100_000
-
-// AwaitBrokers makes all partitions wait for the logs of these brokers. No broker may run.
-func (c *Controller) AwaitBrokers(ctx context.Context, ids []int32) error {
-	var ops []store.Op
-	for _, id := range ids {
-		ops = append(ops, store.Put(metadata.BrokerKey(id), metadata.AwaitedBroker(id).Encode()))
-	}
-	img, err := c.Sync(ctx)
-	if err != nil {
+// Undecide takes the leaders away, and moves the leader epochs far beyond their values and beyond `floor`. If brokers run, one must be awaited.
+func (c *Controller) Undecide(ctx context.Context, floor int32) error {
+	if _, err := c.Sync(ctx); err != nil {
 		return err
 	}
-	for t := range img.Topics() {
-		for i, p := range t.Partitions {
-			if !p.Damaged {
-				ops = append(ops, store.Put(metadata.PartitionKey(t.ID, int32(i)), undecided(p.Replicas, p.LeaderEpoch+rebuiltEpochGap).Encode()))
-			}
+	all := func(metadata.PartitionState) bool { return true }
+	_, rev, err := c.updatePartitions(ctx, all, func(_ *metadata.Image, t *metadata.Topic, n int32) (metadata.PartitionState, bool) {
+		p := t.Partitions[n]
+		next := undecided(p.Replicas, 0)
+		if p.Undecided() { // the claims stay
+			next = p
 		}
+		next.LeaderEpoch, next.PartitionEpoch, next.Offers = max(p.LeaderEpoch, floor)+metadata.EpochGap, p.PartitionEpoch+1, nil
+		return next, true
+	})
+	if err == nil {
+		_, err = c.WaitRevision(ctx, rev)
 	}
-	for chunk := range store.ChunkOps(ops) {
-		if _, _, err := c.store.Txn(ctx, nil, chunk); err != nil {
-			return storeError(err)
-		}
-	}
-	_, err = c.Sync(ctx)
 	return err
 }
 
@@ -69,7 +61,7 @@ type Claim struct {
 // ClaimLogs makes this broker a replica of each undecided partition of which it has a log. It adds missing topics and partitions, and removes
 // no replica. It skips a topic that cannot exist beside the others, so these logs become strays. After an error the broker must not register.
 func (c *Controller) ClaimLogs(ctx context.Context, claims []Claim) error {
-	me, epoch := []int32{c.opts.NodeID}, int32(rebuiltEpochGap)
+	me, epoch := []int32{c.opts.NodeID}, int32(metadata.EpochGap)
 	for t := range c.Image().Topics() {
 		for _, p := range t.Partitions {
 			epoch = max(epoch, p.LeaderEpoch)

@@ -35,7 +35,7 @@ func (m Member) Row() metadata.Member {
 func memberOf(m metadata.Member) Member { return Member{m.NodeID, m.Key, m.Host, m.Port} }
 
 func rosterOf(image *metadata.Image) Roster {
-	r := Roster{Revision: image.Revision()}
+	r := Roster{Revision: image.Age()}
 	for _, m := range image.Members() {
 		r.Members = append(r.Members, memberOf(m))
 	}

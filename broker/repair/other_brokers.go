@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"blumfeld/broker/internal/hint"
 	"blumfeld/broker/settings"
 )
 
@@ -15,6 +16,9 @@ func (n *stopped) otherBrokers() []int32 {
 	brokers := make(map[int32]bool)
 	for _, id := range n.Members {
 		brokers[id] = true
+	}
+	for _, v := range n.Values.Voters() { // one that is only a controller says so at its start
+		brokers[v.NodeID] = true
 	}
 	for t := range n.controller.Image().Topics() {
 		for _, p := range t.Partitions {
@@ -33,10 +37,7 @@ func (n *stopped) await(ctx context.Context, others []int32, out io.Writer) erro
 	if n.Values.HasRole("broker") { // otherwise the others could elect before this one has registered
 		all = append([]int32{settings.NodeID(n.Values)}, others...)
 	}
-	if err := n.controller.AwaitBrokers(ctx, all); err != nil {
-		return err
-	}
-	if err := skipProducers(ctx, n.store, n.controller.Image(), n.Now()); err != nil {
+	if err := hint.Await(ctx, n.controller, n.store, all, n.Now()); err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "the brokers %v can have newer records, so no partition has a leader until they are back; "+

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"blumfeld/broker/config"
+	"blumfeld/broker/internal/hint"
 	"blumfeld/broker/logdirs"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
-	"blumfeld/controller/txn"
 )
 
 // ForceOptions are for the function that makes a stopped voter the only one.
@@ -27,7 +27,7 @@ type ForceOptions struct {
 }
 
 const quorumLoss = `Changes that only the lost controllers had are lost: topics, moves, configurations, ACLs, users, and the state of groups and transactions.
-The logs of lost topics and moves are kept as folders that end in -stray. Transactional producers are fenced.
+If a broker has seen such changes, all partitions wait for all brokers, whose logs bring back topics and moves. Transactional producers are fenced.
 A partition waits for all its replicas, and then the longest log leads. Records that only lost brokers had are lost.
 `
 
@@ -64,28 +64,6 @@ func RecoverQuorum(ctx context.Context, o Options, force func(context.Context, F
 	return nil
 }
 
-// The logs on other brokers can have numbers from the lost changes, and this node cannot read them. So each counter jumps further than
-// it can have grown.
-const (
-	leaderEpochGap = 100_000
-	producerIDGap  = 1_000_000_000
-	txnEpochGap    = 10_000
-)
-
-// skipProducers moves producer ids and the epochs of transactions beyond those in any log.
-func skipProducers(ctx context.Context, s store.Store, image *metadata.Image, now time.Time) error {
-	ids := image.ProducerIDs()
-	if err := txn.SkipEpochs(ctx, s, txnEpochGap); err != nil || ids.Damaged {
-		return err
-	}
-	// Without the clock, the same backup would give the same ids a second time, and leaders would drop new batches as duplicates.
-	ids.Next = max(ids.Next, now.UnixMicro()) + producerIDGap
-	if _, _, err := s.Txn(ctx, nil, []store.Op{store.Put(metadata.ProducerIDsKey, ids.Encode())}); err != nil {
-		return err
-	}
-	return txn.SkipCommitting(ctx, s, ids.Next-1)
-}
-
 // skipLostChanges makes the metadata safe for brokers that have seen later changes, and writes the list with the only voter.
 func skipLostChanges(ctx context.Context, s store.Store, me config.Voter, now time.Time) (revision int64, err error) {
 	kvs, revision, err := s.Range(ctx, metadata.Prefix)
@@ -106,7 +84,7 @@ func skipLostChanges(ctx context.Context, s store.Store, me config.Voter, now ti
 	for t := range image.Topics() {
 		for i, p := range t.Partitions {
 			if !p.Damaged {
-				p.LeaderEpoch, p.PartitionEpoch = p.LeaderEpoch+leaderEpochGap, p.PartitionEpoch+leaderEpochGap
+				p.LeaderEpoch, p.PartitionEpoch = p.LeaderEpoch+metadata.EpochGap, p.PartitionEpoch+metadata.EpochGap
 				ops = append(ops, store.Put(metadata.PartitionKey(t.ID, int32(i)), p.Encode()))
 			}
 		}
@@ -116,7 +94,7 @@ func skipLostChanges(ctx context.Context, s store.Store, me config.Voter, now ti
 			return 0, err
 		}
 	}
-	if err := skipProducers(ctx, s, image, now); err != nil {
+	if err := hint.SkipProducers(ctx, s, image, now); err != nil {
 		return 0, err
 	}
 	only := metadata.Voter{NodeID: me.NodeID, Host: me.Host, Port: me.Port}

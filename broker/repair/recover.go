@@ -11,6 +11,7 @@ import (
 
 	"blumfeld/broker/api"
 	"blumfeld/broker/config"
+	"blumfeld/broker/internal/hint"
 	"blumfeld/broker/settings"
 	"blumfeld/controller"
 	"blumfeld/controller/group"
@@ -78,6 +79,9 @@ func (o Options) rebuild(ctx context.Context, out io.Writer, fill func(context.C
 		return err
 	}
 	if err := txn.RaiseEpochs(ctx, n.store, f.producerEpoch); err != nil {
+		return err
+	}
+	if err := hint.ResetMarks(ctx, n.store, settings.NodeID(n.Values)); err != nil {
 		return err
 	}
 	configuration := "the default configuration"

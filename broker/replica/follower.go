@@ -54,6 +54,8 @@ func (p *Partition) NextFetch() (next Position, ok bool) {
 		// After a power failure, the follower first asks the leader whether its older records are right.
 		next.Offset = from
 		next.LastEpoch, _ = p.Log().EpochAt(from - 1)
+	} else if p.mayHaveForked() {
+		next.Offset--
 	}
 	return next, true
 }
@@ -83,6 +85,9 @@ func (p *Partition) appendFetched(leaderEpoch int32, records []byte, highWaterma
 		// it appends nothing.
 		log.Prove(from)
 		return -1, ErrComparing
+	}
+	if p.mayHaveForked() {
+		return -1, p.compareLast(leaderEpoch, records)
 	}
 	latest, _ := log.LatestEpoch()
 	if follow.IsObsolete(followersView(log), logStart, latest == leaderEpoch) {
@@ -148,15 +153,7 @@ func (p *Partition) Diverged(leaderEpoch, epoch int32, end int64) error {
 		return fmt.Errorf("partition %s-%d must be truncated to offset %d, but it has not left the ISR and the ELR yet: %w",
 			p.topic, p.id, to, kerr.ReplicaNotAvailable)
 	}
-	purged, err := log.Purged()
-	if err != nil {
-		return err
-	}
-	if to < own.End && to < max(log.CleanedTo(), purged.End) && !counted {
-		// After an unclean election, the leader can lack records that have made compaction remove older records from this log.
-		return p.beginAgain(0, Purge{Stamp: purged.Stamp ^ 1}) // another stamp, so that a future log begins again too
-	}
-	return log.TruncateTo(to)
+	return p.cut(to)
 }
 
 // errBeganAgain is returned for an answer after which the follower has emptied its log. The next fetch is at the new log end.
@@ -172,7 +169,7 @@ func (p *Partition) CheckPurges(leaderEpoch int32, leader Purge, logStart int64)
 		return err
 	}
 	log := p.Log()
-	if _, ok := log.Unproven(); ok {
+	if _, ok := log.Unproven(); ok || p.mayHaveForked() {
 		return nil // the fetch was not at the log end, and AppendFetched appends nothing
 	}
 	own, err := log.Purged()
@@ -220,6 +217,10 @@ func (p *Partition) Restart(leaderEpoch int32, logStart int64) error {
 		// The leader has deleted the records below logStart, so the follower can no longer compare them. It continues the
 		// comparison at logStart.
 		log.Prove(logStart)
+		return ErrComparing
+	}
+	if p.mayHaveForked() { // the leader has deleted the batch to compare
+		p.unforkedIn = leaderEpoch
 		return ErrComparing
 	}
 	start, ok := follow.RestartAt(followersView(log), logStart)

@@ -25,6 +25,8 @@ type Partition struct {
 	// The lock `following` is held while a follower changes its log, also while it truncates the log and waits for the disk. A
 	// change of leader first waits for this lock, and only then takes mu. So requests, which need mu, do not wait for the disk.
 	following sync.Mutex
+	// unforkedIn is the leader epoch in which compareLast has succeeded. `following` guards it.
+	unforkedIn int32
 
 	// mu guards the role. Appends and fetches hold its read lock. So a change of leader waits for them, and no append
 	// or fetch runs in an old epoch.

@@ -41,6 +41,7 @@ type Image struct {
 	tokens     *Table[token.Token]
 	firstUsers *Table[struct{}]
 	secret     string
+	skipped    int64
 
 	members    *Table[Member]
 	joinTokens *Table[int64]

@@ -1,8 +1,26 @@
 package metadata
 
-import "slices"
+import (
+	"slices"
+	"strconv"
 
-// This file has the states of a cluster whose metadata was rebuilt; see controller.Controller.AwaitBrokers.
+	"blumfeld/controller/store"
+)
+
+// This file has the states of a cluster whose metadata was rebuilt; see controller.Controller.Undecide.
+
+// EpochGap is added to leader epochs after changes were lost, because logs, clients and share groups can know later ones.
+const EpochGap = 100_000
+
+const skippedKey = Prefix + "skipped"
+
+// Age orders Images like their revisions, but also after the store has gone back and SkipRevisions has answered that.
+func (i *Image) Age() int64 { return i.revision + i.skipped }
+
+// SkipRevisions returns the write after which Age is at least `floor` above the revision.
+func (i *Image) SkipRevisions(floor int64) store.Op {
+	return store.Put(skippedKey, strconv.AppendInt(nil, max(i.skipped, floor), 10))
+}
 
 // noProcess is the incarnation of an awaited broker. Those of processes are random.
 const noProcess = "awaited at start"

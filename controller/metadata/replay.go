@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"blumfeld/controller/store"
@@ -148,6 +149,8 @@ func (e *imageEdit) apply(ev store.Event) {
 		e.next.lastMember = decodeLastMember(ev.KV)
 	case key == SecretKey:
 		e.next.secret = string(ev.Value)
+	case key == skippedKey:
+		e.next.skipped, err = strconv.ParseInt(string(ev.Value), 10, 63)
 	case key == rosterKey:
 		e.next.roster = ev.ModRevision
 	case key == formatKey:

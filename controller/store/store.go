@@ -82,6 +82,7 @@ type KV struct {
 type Batch struct {
 	Events   []Event
 	Revision int64 // the watch has delivered all changes up to this revision
+	Resumed  bool  // this is the first batch after the watch has connected again
 }
 
 // Event is a change of one key. After a deletion, Value is nil and ModRevision is the revision of the deletion.

@@ -21,6 +21,7 @@ type watch struct {
 	prefix    string
 	next      int64 // revision of the first change that was not delivered yet
 	delivered int64 // revision of the last batch
+	resumed   bool  // the reader does not know yet that a connection has ended
 	out       chan store.Batch
 }
 
@@ -54,6 +55,7 @@ func (w *watch) run(ctx context.Context) {
 		}
 		w.s.opts.Logger.Debug("a watch of the metadata store continues at the next voter", "voter", t.voter.address, "err", err)
 		w.s.endTurn(t)
+		w.resumed = true
 		if heard {
 			pauses.Reset()
 		}
@@ -101,11 +103,15 @@ func (w *watch) follow(ctx context.Context, t *turn) (heard bool, err error) {
 // only shows that the voter lives.
 func (w *watch) deliver(ctx context.Context, batch store.Batch) error {
 	if batch.Revision <= w.delivered {
-		return nil
+		if !w.resumed {
+			return nil
+		}
+		batch = store.Batch{Revision: w.delivered} // a voter with an old copy would never send a new revision
 	}
+	batch.Resumed = w.resumed
 	select {
 	case w.out <- batch:
-		w.delivered = batch.Revision
+		w.delivered, w.resumed = batch.Revision, false
 		w.next = max(w.next, batch.Revision+1)
 		return nil
 	case <-ctx.Done():

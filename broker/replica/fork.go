@@ -1,0 +1,76 @@
+package replica
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/controller/metadata"
+	"blumfeld/protocol/batch"
+)
+
+// Older metadata can have given one leader epoch to two leaders, and both can have acknowledged records. So a follower whose log is from before
+// the jump of the epochs compares its last batch with the leader's, and keeps what it cuts off. The callers hold `following`.
+
+// mayHaveForked reports whether equal epochs do not prove that the leader continues this log.
+func (p *Partition) mayHaveForked() bool {
+	s, log := p.State(), p.Log()
+	if s.LeaderEpoch < metadata.EpochGap || p.unforkedIn == s.LeaderEpoch || countedOn(s, p.nodeID) {
+		return false
+	}
+	latest, ok := log.LatestEpoch()
+	at := log.Offsets()
+	return ok && at.LogEnd > at.LogStart && s.LeaderEpoch-latest > metadata.EpochGap/2
+}
+
+// compareLast takes the answer to a fetch at the last offset of the log. If the batches differ, it cuts off their whole epoch.
+func (p *Partition) compareLast(leaderEpoch int32, records []byte) error {
+	theirs, _, err := batch.Next(records)
+	if err != nil {
+		return nil // the response had no room
+	}
+	log := p.Log()
+	at := log.Offsets()
+	s, err := log.Read(at.LogEnd-1, at.LogEnd, 0, true)
+	if err != nil && !errors.Is(err, kerr.CorruptMessage) {
+		return err
+	}
+	var own batch.Batch
+	if err == nil {
+		own, err = s.AppendTo(nil)
+		if s.Release(); err != nil {
+			return err
+		}
+	}
+	if len(own) == 0 || own.BaseOffset() == theirs.BaseOffset() && own.CRC() == theirs.CRC() {
+		p.unforkedIn = leaderEpoch
+		return ErrComparing
+	}
+	defer p.waiters.notify(0)
+	_, start := log.EndOffsetForEpoch(own.LeaderEpoch() - 1)
+	return cmp.Or(p.cut(max(min(start, own.BaseOffset()), at.LogStart)), ErrComparing)
+}
+
+// cut truncates the log of a follower.
+func (p *Partition) cut(to int64) error {
+	log := p.Log()
+	purged, err := log.Purged()
+	if err != nil {
+		return err
+	}
+	// After an unclean election, the leader can lack records that have made compaction remove older records from this log.
+	anew := to < log.Offsets().LogEnd && to < max(log.CleanedTo(), purged.End) && !countedOn(p.State(), p.nodeID)
+	if anew {
+		to = 0
+	}
+	if p.mayHaveForked() {
+		if err := log.KeepAsStray(to); err != nil {
+			return err
+		}
+	}
+	if anew {
+		return p.beginAgain(0, Purge{Stamp: purged.Stamp ^ 1}) // another stamp, so that a future log begins again too
+	}
+	return log.TruncateTo(to)
+}
