@@ -30,6 +30,14 @@ func Recover(ctx context.Context, c Config, out io.Writer) error {
 	return c.withNewMetadata(ctx, out, func(o repair.Options) error { return repair.Recover(ctx, o, out) })
 }
 
+// MetadataFiles is the type of Config.MetadataFiles.
+type MetadataFiles = repair.Files
+
+// ResetMetadata sets the metadata of a stopped controller aside; see [repair.ResetMetadata].
+func ResetMetadata(c Config, out io.Writer) error {
+	return repair.ResetMetadata(c.repairOptions(), out)
+}
+
 // ForceOptions are the argument of Config.ForceVoter.
 type ForceOptions = repair.ForceOptions
 
@@ -53,5 +61,5 @@ func Health(ctx context.Context, v config.Values, address string, out io.Writer)
 
 func (c Config) repairOptions() repair.Options {
 	c, _ = c.complete().identified() // with a wrong node id, the log directories refuse
-	return repair.Options{Options: c.dirOptions(), Network: c.Network, OpenStore: c.OpenStore}
+	return repair.Options{Options: c.dirOptions(), Network: c.Network, OpenStore: c.OpenStore, Files: c.MetadataFiles}
 }

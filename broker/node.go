@@ -57,7 +57,8 @@ type node struct {
 	controller   *controller.Controller
 	following    atomic.Pointer[controller.Controller] // `controller`, for goroutines that begin before it exists
 
-	controllerMetrics metrics.Late // if the node is only a controller
+	schemaBatches     repair.Schemas // nil if the node is only a controller
+	controllerMetrics metrics.Late   // if the node is only a controller
 }
 
 // stack has the functions that stop what has started.
@@ -320,7 +321,7 @@ func (n *node) serve(s *server.Server, ready func() error) {
 	}
 	n.ready.started.Store(&ready)
 	n.serveTokens()
-	n.parts.push(repair.ServeBackups(n.Network, n.Values.MetadataDir(), n.store, n.Logger))
+	n.parts.push(repair.ServeFullBackups(n.Network, n.Values.MetadataDir(), n.store, n.schemaBatches, n.Logger))
 }
 
 // readiness answers /readyz, which a controller serves before its start has ended.

@@ -34,6 +34,7 @@ func (n *node) addRegistry(deps *api.Deps, brokers *peer.Brokers) *registry.Serv
 		},
 	})
 	n.parts.push(s.Close)
+	n.schemaBatches = s.Batches
 	deps.Schemas, deps.Operations = s, s.Operations()
 	n.addReport(deps, s)
 	return s

@@ -10,6 +10,7 @@ import (
 
 	"blumfeld/broker"
 	"blumfeld/cli/call"
+	"blumfeld/controller/etcd"
 )
 
 // command is a subcommand for one node. `health` and `token` ask a running broker. `backup` works with a running or a stopped broker. All
@@ -22,6 +23,11 @@ type command struct {
 
 // cobra returns the subcommand for the tree of commands. It has the flags of a broker.
 func (c command) cobra(in *call.Call, f *flags) *cobra.Command {
+	files, run := broker.MetadataFiles{Exist: etcd.HasMember, SetAside: etcd.SetAside, Read: etcd.ReadStopped}, c.run
+	c.run = func(ctx context.Context, node broker.Config, args []string, out io.Writer) error {
+		node.MetadataFiles = files
+		return run(ctx, node, args, out)
+	}
 	cmd := &cobra.Command{
 		Use: strings.TrimSpace(c.name+" "+c.operands) + " [flags]", Short: c.help, GroupID: nodeGroup,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -32,6 +38,9 @@ func (c command) cobra(in *call.Call, f *flags) *cobra.Command {
 		},
 	}
 	cmd.Flags().AddFlagSet(f.FlagSet)
+	if c.name == "restore" || c.name == "recover" || c.name == "reset-metadata" {
+		cmd.Flags().BoolVar(&files.Replace, "replace", false, "set the present or damaged metadata of this node aside")
+	}
 	return cmd
 }
 
@@ -42,7 +51,7 @@ func commands() []command {
 				return broker.Token(ctx, c, out)
 			}},
 		{"import", "DIR…", "import the log directories of a stopped Apache Kafka", 1, 1000, broker.Import},
-		{"backup", "FILE", "save the metadata; the broker may be running", 1, 1,
+		{"backup", "FILE", "save the metadata and the schemas; the broker may be running", 1, 1,
 			func(ctx context.Context, c broker.Config, args []string, out io.Writer) error {
 				return broker.Backup(ctx, c, args[0], out)
 			}},
@@ -53,6 +62,10 @@ func commands() []command {
 		{"recover", "", "rebuild lost metadata from the logs", 0, 0,
 			func(ctx context.Context, c broker.Config, _ []string, out io.Writer) error {
 				return broker.Recover(ctx, c, out)
+			}},
+		{"reset-metadata", "", "let this controller copy the metadata again, after a restore on another one", 0, 0,
+			func(_ context.Context, c broker.Config, _ []string, out io.Writer) error {
+				return broker.ResetMetadata(c, out)
 			}},
 		{"recover-quorum", "[ID]", "make this controller the only one after the majority is lost; without its ID, only explain", 0, 1,
 			func(ctx context.Context, c broker.Config, args []string, out io.Writer) error {

@@ -12,7 +12,9 @@ import (
 	"syscall"
 
 	"blumfeld/broker/logdirs"
+	"blumfeld/broker/settings"
 	"blumfeld/controller/metadata"
+	"blumfeld/controller/store"
 	"blumfeld/internal/atomicfile"
 )
 
@@ -24,10 +26,10 @@ func Backup(ctx context.Context, o Options, file string, out io.Writer) error {
 		return err
 	}
 	defer os.Remove(tmp.Name()) // has no effect after the rename
-	var keys int
+	var saved contents
 	err = atomicfile.ReplaceWith(atomicfile.Private{}, file, tmp.Name(), tmp, func() (err error) {
 		if err = o.writeBackup(ctx, tmp); err == nil {
-			keys, err = checkBackup(ctx, tmp)
+			saved, err = checkBackup(ctx, tmp)
 		}
 		return err
 	})
@@ -37,7 +39,12 @@ func Backup(ctx context.Context, o Options, file string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "saved %d metadata keys in %s\n", keys, file)
+	fmt.Fprintf(out, "saved %d metadata keys in %s\n", saved.keys, file)
+	if len(saved.schemas.batches) > 0 {
+		fmt.Fprintln(out, "the file also has the schemas")
+	} else if _, ok := saved.image.Topic(metadata.SchemasTopic); ok {
+		fmt.Fprintln(out, "the file has no schemas: for them, run the command on a running broker while the topic _schemas has a leader")
+	}
 	return nil
 }
 
@@ -57,25 +64,75 @@ func (o Options) writeBackup(ctx context.Context, w io.Writer) (err error) {
 	// No broker listens on the socket, so this process reads the metadata store itself. (EINVAL means that the path is
 	// too long for a socket.)
 	if _, err := os.Stat(logdirs.MetadataFolder(o.Values)); err != nil { // without this check, openStore would create an empty store
-		return fmt.Errorf("no metadata: %w", err)
+		return fmt.Errorf("no metadata: %w; %s", err, onlyVoters)
 	}
 	n := newStopped(o)
 	defer n.close(&err)
 	if err := logdirs.CheckNotKafka(o.Values); err != nil {
 		return err
 	}
-	if err := n.openStore(ctx); err != nil {
+	var hasSchemas bool
+	write := func(s store.Store) error {
+		kvs, _, err := s.Range(ctx, metadata.TopicKey(metadata.SchemasTopic))
+		hasSchemas = len(kvs) > 0
+		return errors.Join(err, metadata.WriteBackup(ctx, s, w))
+	}
+	switch folder := logdirs.MetadataFolder(o.Values); {
+	case o.Files.Read == nil:
+		if err = n.openStore(ctx); err == nil {
+			err = write(n.store)
+		}
+	case o.Files.Exist(folder):
+		err = o.Files.Read(ctx, folder, settings.NodeID(o.Values), o.Logger, write)
+	default:
+		err = fmt.Errorf("no metadata in %s; %s", folder, onlyVoters)
+	}
+	if err != nil || !hasSchemas || !o.Values.HasRole("broker") {
 		return err
 	}
-	return metadata.WriteBackup(ctx, n.store, w)
+	found, err := n.ownSchemas()
+	if err != nil {
+		o.Logger.Warn("cannot read the schemas", "err", err)
+		return nil
+	}
+	return found.write(ctx, w)
 }
 
-// checkBackup reads a whole backup and returns the number of its keys.
-func checkBackup(ctx context.Context, file *os.File) (keys int, err error) {
+const onlyVoters = "a node that is no voter must run for a backup"
+
+// contents is what a backup has.
+type contents struct {
+	keys    int
+	image   *metadata.Image
+	schemas schemas
+}
+
+// checkBackup reads a whole backup.
+func checkBackup(ctx context.Context, file *os.File) (c contents, err error) {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
-		return 0, err
+		return c, err
 	}
-	return metadata.ReadBackup(ctx, bufio.NewReader(file), nil)
+	in, s := bufio.NewReader(file), store.NewMem() // ReadBackup shares this buffer, so the schemas follow in it
+	defer s.Close()
+	if c.keys, err = metadata.ReadBackup(ctx, in, s); err != nil {
+		return c, err
+	}
+	kvs, revision, err := s.Range(ctx, metadata.Prefix)
+	if err != nil {
+		return c, err
+	}
+	if conds, ops := metadata.UpgradeFormat(kvs); len(ops) > 0 {
+		if _, _, err = s.Txn(ctx, conds, ops); err == nil {
+			kvs, revision, err = s.Range(ctx, metadata.Prefix)
+		}
+	}
+	replay, unknown := metadata.Load(kvs, revision, func(string, error) {})
+	if err := errors.Join(err, unknown); err != nil {
+		return c, err
+	}
+	c.image = replay.Image()
+	c.schemas, err = readSchemas(ctx, in)
+	return c, err
 }
 
 // Restore fills an empty metadata store from a backup. Like Recover, it also reads the logs, which can be newer than
@@ -87,17 +144,20 @@ func Restore(ctx context.Context, o Options, file string, out io.Writer) error {
 		return err
 	}
 	defer in.Close()
-	if _, err := checkBackup(ctx, in); err != nil {
+	saved, err := checkBackup(ctx, in)
+	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
-	return o.rebuild(ctx, out, func(ctx context.Context, n *stopped) error {
+	return o.rebuild(ctx, saved.image.ClusterID(), out, func(ctx context.Context, n *stopped) error {
 		if _, err := in.Seek(0, io.SeekStart); err != nil {
 			return err
 		}
 		if o.Values.Policy() != nil {
 			fmt.Fprintln(out, "ACLs and users are those of the backup: repeat all later changes before clients connect")
 		}
-		_, err := metadata.ReadBackup(ctx, in, n.store)
-		return err
+		if _, err := metadata.ReadBackup(ctx, in, n.store); err != nil {
+			return err
+		}
+		return n.restoreSchemas(ctx, saved.schemas, out)
 	})
 }

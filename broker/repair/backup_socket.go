@@ -18,8 +18,23 @@ const backupSocket = "backup.sock"
 // ServeBackups serves the socket in `dir`, one connection at a time, until `stop` is called. If it cannot create the socket, for example because the
 // path is too long, users can make a backup only while the broker is stopped.
 func ServeBackups(n network.Network, dir string, s store.Store, logger *slog.Logger) (stop func()) {
+	return ServeFullBackups(n, dir, s, nil, logger)
+}
+
+// Schemas returns the id of the topic _schemas and its committed batches.
+type Schemas func(context.Context) (topic [16]byte, batches []byte, err error)
+
+// ServeFullBackups is ServeBackups with the schemas, unless `read` is nil or fails.
+func ServeFullBackups(n network.Network, dir string, s store.Store, read Schemas, logger *slog.Logger) (stop func()) {
 	stop, err := network.ServeLocal(n, filepath.Join(dir, backupSocket), logger, func(ctx context.Context, nc net.Conn) {
-		if err := metadata.WriteBackup(ctx, s, nc); err != nil {
+		err := metadata.WriteBackup(ctx, s, nc)
+		if err == nil && read != nil {
+			var found schemas
+			if found.topic, found.batches, err = read(ctx); err == nil {
+				err = found.write(ctx, nc)
+			}
+		}
+		if err != nil {
 			logger.Warn("a backup is incomplete", "err", err)
 		}
 	})

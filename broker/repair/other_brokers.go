@@ -42,5 +42,8 @@ func (n *stopped) await(ctx context.Context, others []int32, out io.Writer) erro
 	}
 	fmt.Fprintf(out, "the brokers %v can have newer records, so no partition has a leader until they are back; "+
 		"if one is gone for good, give it up with `blumfeld cluster unregister ID`\n", others)
+	if len(n.Values.Voters()) > 1 || len(n.Values.UnnamedControllers()) > 1 {
+		fmt.Fprintln(out, "run `blumfeld reset-metadata --replace` on each other controller, and then start all nodes")
+	}
 	return n.dirs.Claim(ctx, n.controller)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -22,15 +23,14 @@ import (
 
 // Recover rebuilds lost metadata from the logs: topics with their ids, partitions and leader epochs. The configurations of topics and the
 // members of groups are not in the logs, so they stay lost. Committed offsets and the progress of share groups are in the logs and are not
-// lost. Recover prints which topics it has rebuilt. If the broker still has metadata, Recover returns an error. Users must first move the
-// damaged metadata away. It is in the folder __cluster_metadata-0.
+// lost. Recover prints which topics it has rebuilt. If the broker still has metadata, Recover returns an error, unless Files.Replace is set.
 func Recover(ctx context.Context, o Options, out io.Writer) error {
-	return o.rebuild(ctx, out, func(ctx context.Context, n *stopped) error { return n.closeAccess(ctx, out) })
+	return o.rebuild(ctx, "", out, func(ctx context.Context, n *stopped) error { return n.closeAccess(ctx, out) })
 }
 
 // rebuild calls the function `fill` to fill an empty metadata store. Then it adjusts the metadata to the logs. It creates the
 // topics that only the logs have. It raises leader epochs, coordinator epochs, producer ids and producer epochs above the values in the logs.
-func (o Options) rebuild(ctx context.Context, out io.Writer, fill func(context.Context, *stopped) error) (err error) {
+func (o Options) rebuild(ctx context.Context, clusterID string, out io.Writer, fill func(context.Context, *stopped) error) (err error) {
 	n := newStopped(o)
 	defer n.close(&err)
 	if err := n.dirs.Open(logstore.OpenDir); err != nil {
@@ -40,12 +40,17 @@ func (o Options) rebuild(ctx context.Context, out io.Writer, fill func(context.C
 	if err := n.dirs.Inventory.CheckRebuild(n.dirs.ClusterID()); err != nil {
 		return err
 	}
-	if err := n.openStore(ctx); err != nil {
+	if clusterID != "" { // the backup of another cluster must change nothing
+		if err := n.dirs.CheckClusterID(clusterID, false); err != nil {
+			return err
+		}
+	}
+	if err := n.openForRebuild(ctx, out); err != nil {
 		return err
 	}
 	switch err := metadata.BeginRebuild(ctx, n.store); {
 	case errors.Is(err, metadata.ErrInUse):
-		return fmt.Errorf("%s has metadata: to replace the metadata, first move its folder __cluster_metadata-0 away", n.Values.MetadataDir())
+		return fmt.Errorf("%s has metadata: %s", n.Values.MetadataDir(), replaceAdvice)
 	case err != nil:
 		return err
 	}
@@ -66,6 +71,9 @@ func (o Options) rebuild(ctx context.Context, out io.Writer, fill func(context.C
 		return err
 	}
 	others := n.otherBrokers()
+	if err := f.chooseTopics(ctx, n.controller, out); err != nil {
+		return err
+	}
 	adopted, err := f.reconcile(ctx, n.Values, n.controller, len(others) > 0)
 	if err != nil {
 		return err
@@ -98,6 +106,9 @@ func (o Options) rebuild(ctx context.Context, out io.Writer, fill func(context.C
 	fmt.Fprintf(out, "%d topics in the metadata, %d of them rebuilt from the logs\n", topicsIn(n.controller), len(adopted))
 	if len(adopted) > 0 {
 		fmt.Fprintf(out, "rebuilt, with %s: %s\n", configuration, strings.Join(adopted, ", "))
+	}
+	if t, ok := image.Topic(metadata.SchemasTopic); ok && config.TopicSchemaRegistryOwner.Of(n.Values, t.Configs) != image.ClusterID() {
+		fmt.Fprintln(out, "the schema registry is read-only: if no other registry or mirror writes to _schemas, run `blumfeld schema adopt` after the start")
 	}
 	if unknown := n.dirs.Inventory.Unknown(n.controller.Image()); len(unknown) > 0 {
 		fmt.Fprintf(out, "not rebuilt, because their folders are missing, or their topics were deleted: %s\n", strings.Join(unknown, ", "))
@@ -220,12 +231,35 @@ func (f *findings) producerEpoch(id int64) int16 {
 	return -1
 }
 
+// chooseTopics leaves one topic for each name that was deleted and created again. One that has logs here wins.
+func (f *findings) chooseTopics(ctx context.Context, c *controller.Controller, out io.Writer) error {
+	chosen := make(map[string]bool)
+	for _, ref := range slices.SortedFunc(maps.Keys(f.epochs), func(a, b controller.TopicRef) int { return slices.Compare(a.ID[:], b.ID[:]) }) {
+		t, known := c.Image().Topic(ref.Name)
+		switch {
+		case known && t.ID == ref.ID:
+		case chosen[ref.Name] || known && (ref.ID == [16]byte{} || f.epochs[controller.TopicRef{Name: t.Name, ID: t.ID}] != nil):
+			fmt.Fprintf(out, "two topics had the name %s: the logs with the id %s become strays\n", ref.Name, metadata.FormatID(ref.ID))
+			delete(f.epochs, ref)
+			continue
+		case known:
+			fmt.Fprintf(out, "the topic %s was created again: the one in the logs replaces the one in the backup\n", ref.Name)
+			results, rev := c.DeleteTopics(ctx, []controller.TopicRef{{ID: t.ID}})
+			if _, err := c.WaitRevision(ctx, rev); err != nil || results[0].Err != nil {
+				return errors.Join(err, results[0].Err)
+			}
+		}
+		chosen[ref.Name] = true
+	}
+	return nil
+}
+
 // reconcile adjusts the metadata to the logs. It returns the names of the topics that it created.
 func (f *findings) reconcile(ctx context.Context, values config.Values, c *controller.Controller, inCluster bool) (adopted []string, err error) {
 	var topics []controller.AdoptedTopic
 	for ref, epochs := range f.epochs {
 		f.shares.raise(ref.ID, epochs)
-		if t, ok := c.Image().Topic(ref.Name); !ok {
+		if _, ok := c.Image().Topic(ref.Name); !ok {
 			// An internal topic needs its own settings. Otherwise retention would delete committed offsets.
 			spec, _ := api.InternalTopic(values, ref.Name)
 			if ref.Name == metadata.SchemasTopic { // it is unknown who writes to it, so it gets no owner
@@ -240,19 +274,11 @@ func (f *findings) reconcile(ctx context.Context, values config.Values, c *contr
 				epochs = append(slices.Clip(epochs), make([]int32, missing)...)
 			}
 			topics = append(topics, controller.AdoptedTopic{Name: ref.Name, ID: ref.ID, Configs: spec.Configs, LeaderEpochs: epochs})
-		} else if t.ID != ref.ID {
-			return nil, fmt.Errorf("logs of topic %s have the id %s, the metadata has the id %s: move the logs away if you do not need them",
-				ref.Name, metadata.FormatID(ref.ID), metadata.FormatID(t.ID))
 		}
 	}
 	slices.SortFunc(topics, func(a, b controller.AdoptedTopic) int {
 		return cmp.Or(internalLast(a, b), strings.Compare(a.Name, b.Name))
 	})
-	for i, t := range topics {
-		if i > 0 && t.Name == topics[i-1].Name {
-			return nil, fmt.Errorf("logs of topic %s have different ids: move away the logs that you do not need", t.Name)
-		}
-	}
 	results, rev := c.AdoptTopics(ctx, topics)
 	for _, r := range results {
 		if r.Err != nil {

@@ -21,6 +21,7 @@ type Options struct {
 	logdirs.Options
 	Network   network.Network
 	OpenStore func(ctx context.Context, dir string, nodeID int32, logger *slog.Logger) (store.Store, error)
+	Files     Files
 	Members   []int32 // of the joined cluster, as far as this node knows them
 }
 

@@ -12,7 +12,9 @@ func ClaimedTopic(v config.Values, name string) map[string]string {
 		return spec.Configs
 	}
 	if name == metadata.SchemasTopic {
-		return map[string]string{config.TopicCleanupPolicy.Name(): "compact"}
+		return map[string]string{
+			config.TopicCleanupPolicy.Name(): "compact", config.TopicFlushMessages.Name(): "1", config.TopicUncleanLeaderElectionEnable.Name(): "false",
+		}
 	}
 	return map[string]string{config.TopicCleanupPolicy.Name(): "delete", config.TopicRetentionMs.Name(): "-1", config.TopicRetentionBytes.Name(): "-1"}
 }

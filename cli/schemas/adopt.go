@@ -38,11 +38,14 @@ func adoptCommand(c *call.Call) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			owner, policy, compact := config.TopicSchemaRegistryOwner.Name(), config.TopicCleanupPolicy.Name(), "compact"
+			owner := config.TopicSchemaRegistryOwner.Name()
 			changed := settings.Value(owner) != m.ClusterID
 			if changed {
-				err := adopt(ctx, c, a, admin.Change{Old: admin.Setting{Name: owner, Value: settings.Value(owner)}, Value: &m.ClusterID},
-					admin.Change{Old: admin.Setting{Name: policy, Value: settings.Value(policy)}, Value: &compact})
+				set := func(name, value string) admin.Change {
+					return admin.Change{Old: admin.Setting{Name: name, Value: settings.Value(name)}, Value: &value}
+				}
+				err := adopt(ctx, c, a, set(owner, m.ClusterID), set(config.TopicCleanupPolicy.Name(), "compact"),
+					set(config.TopicFlushMessages.Name(), "1"), set(config.TopicUncleanLeaderElectionEnable.Name(), "false"))
 				if err != nil {
 					return err
 				}

@@ -1,0 +1,37 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"math"
+	"strconv"
+
+	"blumfeld/broker/registry/journal"
+	"blumfeld/controller/store"
+)
+
+// Batches returns the id of the topic and its committed batches, for a backup.
+func (s *Service) Batches(ctx context.Context) (topic [16]byte, batches []byte, err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	term, err := s.journal.Term(ctx)
+	for page := (journal.Page{More: true}); err == nil && page.More; {
+		if page, err = s.journal.Read(ctx, term, page.Next); page.Anew {
+			batches = nil
+		}
+		batches, err = append(batches, page.Batches...), errors.Join(err, ctx.Err())
+	}
+	return term.Topic, batches, err
+}
+
+// SkipIDs is for schemas that come from a backup. Records can have the ids of later ones, which no new schema may get.
+func SkipIDs(ctx context.Context, s store.Store) error {
+	const gap = 100_000
+	kvs, _, err := s.Range(ctx, idsPrefix)
+	for _, kv := range kvs {
+		if id, damaged := strconv.Atoi(string(kv.Value)); err == nil && damaged == nil && id < math.MaxInt32-2*gap {
+			_, _, err = s.Txn(ctx, nil, []store.Op{store.Put(kv.Key, []byte(strconv.Itoa(id+gap)))})
+		}
+	}
+	return err
+}

@@ -1,0 +1,65 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+
+	"blumfeld/broker/logdirs"
+	"blumfeld/controller/store"
+)
+
+// Files reaches the metadata of a stopped node in ways that Options.OpenStore cannot. The zero value does without them.
+type Files struct {
+	Replace  bool // the user allows a rebuild to set metadata aside
+	Exist    func(dir string) bool
+	SetAside func(dir string) (kept string, err error)
+	Read     func(ctx context.Context, dir string, nodeID int32, logger *slog.Logger, read func(store.Store) error) error
+}
+
+const replaceAdvice = "if it is damaged or wrong, and no majority of controllers has it, run the command again with --replace, which keeps the old files"
+
+// openForRebuild opens the store. Files without a raft log are no metadata, so they need no permission to be set aside.
+func (n *stopped) openForRebuild(ctx context.Context, out io.Writer) error {
+	if n.Files.Exist == nil {
+		return n.openStore(ctx)
+	}
+	stays := !n.Files.Replace && n.Files.Exist(logdirs.MetadataFolder(n.Values))
+	if !stays {
+		if err := n.setAside(out); err != nil {
+			return err
+		}
+	}
+	err := n.openStore(ctx)
+	if err != nil && stays {
+		return fmt.Errorf("%w; %s", err, replaceAdvice)
+	}
+	return err
+}
+
+func (o Options) setAside(out io.Writer) error {
+	kept, err := o.Files.SetAside(logdirs.MetadataFolder(o.Values))
+	if kept != "" {
+		fmt.Fprintf(out, "the old metadata is in %s\n", kept)
+	}
+	return err
+}
+
+// ResetMetadata sets the metadata of a stopped controller aside, so that it copies that of the others. This cannot be automatic after a restore:
+// the controller cannot tell it from a drill.
+func ResetMetadata(o Options, out io.Writer) error {
+	if len(o.Values.Voters()) < 2 && len(o.Values.UnnamedControllers()) == 0 {
+		return errors.New("the properties name no other controller: a joined node needs only --join and a token, " +
+			"and the only controller needs `blumfeld restore FILE --replace` or `blumfeld recover --replace`")
+	}
+	if !o.Files.Replace {
+		return errors.New("this controller would give up its metadata: if another one has the right metadata, run the command again with --replace")
+	}
+	err := o.setAside(out)
+	if err == nil {
+		fmt.Fprintln(out, "start this node: it keeps its logs, and copies the metadata from the other controllers")
+	}
+	return err
+}

@@ -1,0 +1,78 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
+	"blumfeld/controller/store"
+	"blumfeld/internal/atomicfile"
+)
+
+// SetAside moves away the files of a stopped member, whatever their state, and returns their new folder, or "" if there are none.
+func SetAside(dir string) (kept string, err error) {
+	if _, err := os.Stat(datadir.ToMemberDir(dir)); errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	lock, err := lockDir(dir)
+	if err != nil {
+		return "", err
+	}
+	defer lock.Close()
+	kept, err = moveMemberAway(dir)
+	return kept, cmp.Or(err, atomicfile.SyncDir(dir))
+}
+
+// ReadStopped gives `read` all that a stopped member has. One of several voters cannot open its store alone, so it gets a copy.
+func ReadStopped(ctx context.Context, dir string, nodeID int32, logger *slog.Logger, read func(store.Store) error) error {
+	setSegmentSize()
+	lock, err := prepareDir(dir)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	id, err := readIdentity(dir)
+	if err != nil {
+		return err
+	}
+	opts := Options{Dir: dir, NodeID: nodeID, Logger: logger}
+	if err := opts.setDefaults(); err != nil {
+		return err
+	}
+	if id != nil {
+		opts.Dir = filepath.Join(dir, "backup")
+		defer os.RemoveAll(opts.Dir)
+		if err := copyAlone(ctx, dir, &opts); err != nil {
+			return err
+		}
+	}
+	s, err := start(ctx, opts)
+	if err != nil {
+		return err
+	}
+	defer s.stop()
+	return read(s)
+}
+
+// copyAlone fills opts.Dir with the keys of the member in `from`, without its cluster.
+func copyAlone(ctx context.Context, from string, opts *Options) error {
+	if err := cmp.Or(os.RemoveAll(opts.Dir), os.Mkdir(opts.Dir, 0o700), os.MkdirAll(datadir.ToSnapDir(opts.Dir), 0o700)); err != nil {
+		return err
+	}
+	for _, folder := range []func(string) string{datadir.ToSnapDir, datadir.ToWALDir} {
+		if err := os.CopyFS(folder(opts.Dir), os.DirFS(folder(from))); err != nil {
+			return err
+		}
+	}
+	revision, err := replay(ctx, opts)
+	if err != nil {
+		return err
+	}
+	return forgetCluster(opts.Dir, revision+revisionGap)
+}
