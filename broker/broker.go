@@ -6,11 +6,13 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"sync"
 	"time"
 
 	"blumfeld/broker/api"
 	"blumfeld/broker/cluster"
 	"blumfeld/broker/config"
+	"blumfeld/broker/internal/hint"
 	"blumfeld/broker/logdirs"
 	"blumfeld/broker/network"
 	"blumfeld/broker/settings"
@@ -38,6 +40,8 @@ type Config struct {
 	DiscardVoter func(dir string) error
 	// ForceVoter makes a stopped voter the only one, and returns the folder that keeps its old files.
 	ForceVoter func(context.Context, ForceOptions) (kept string, err error)
+	// MetadataFiles serves backup, restore and recover.
+	MetadataFiles MetadataFiles
 	// OpenRemote opens the metadata store of a node that is only a broker. It waits until a controller answers.
 	OpenRemote func(context.Context, ClusterStoreOptions) (ClusterStore, error)
 	// Agree lets a member of a joined cluster compare its JoinOptions.Gift with those of the others, before PrepareStore. It can be nil.
@@ -89,6 +93,18 @@ type Started struct {
 // returns nil. After the call of Ready, Run returns an error only if all log directories have failed, or if the node
 // can no longer be a member of its cluster.
 func Run(ctx context.Context, c Config) error {
+	var once sync.Once
+	ready := c.Ready
+	c.Ready = func(s Started) { once.Do(func() { ready(s) }) }
+	for {
+		if err := runOnce(ctx, c); err != hint.ErrStartAgain {
+			return err
+		}
+		c.Logger.Warn(hint.ErrStartAgain.Error())
+	}
+}
+
+func runOnce(ctx context.Context, c Config) error {
 	begun, c := c.Now(), c.complete()
 	p, err := c.paused()
 	if p == nil && err == nil {

@@ -24,7 +24,7 @@ func (p *Partition) mayHaveForked() bool {
 	return ok && at.LogEnd > at.LogStart && s.LeaderEpoch-latest > metadata.EpochGap/2
 }
 
-// compareLast takes the answer to a fetch at the last offset of the log. If the batches differ, it cuts off their whole epoch.
+// compareLast takes the answer to a fetch at the last offset of the log. If two batches of one epoch differ, it cuts off this whole epoch.
 func (p *Partition) compareLast(leaderEpoch int32, records []byte) error {
 	theirs, _, err := batch.Next(records)
 	if err != nil {
@@ -48,6 +48,9 @@ func (p *Partition) compareLast(leaderEpoch int32, records []byte) error {
 		return ErrComparing
 	}
 	defer p.waiters.notify(0)
+	if own.LeaderEpoch() != theirs.LeaderEpoch() { // the usual uncommitted end of a former leader
+		return cmp.Or(p.cut(own.BaseOffset()), ErrComparing)
+	}
 	_, start := log.EndOffsetForEpoch(own.LeaderEpoch() - 1)
 	return cmp.Or(p.cut(max(min(start, own.BaseOffset()), at.LogStart)), ErrComparing)
 }

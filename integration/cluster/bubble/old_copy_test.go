@@ -64,6 +64,7 @@ func TestOldCopyOfTheOnlyVoter(t *testing.T) {
 					c := newLedger(joinedNodes(t, 2, noBalance, "transaction.state.log.num.partitions=2"))
 					c.CreateTopicOn(c.Admin, topic, []int32{1, 2})
 					c.write("txn", topic, 0)
+					wait.Pass(time.Second) // both get the marker
 					c.Stop(0)
 					putBack := c.copyVoter(more)
 					c.run(0)
