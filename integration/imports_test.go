@@ -21,7 +21,7 @@ var allowed = map[string][]string{
 	"":                         {"cli"},
 	"cli":                      {"broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/version", "logstore/vfs", "security/jaas"}, // cli opens the store for the broker. A temporary broker never syncs its files
 	"cli/container":            {"broker/config", "broker/kafkadir", "security/jaas", "security/sasl"},                                                                                                                                                                                                                                                                                       // kafkadir reads the node id of existing data
-	"broker":                   {"broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/selfcheck", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota"},
+	"broker":                   {"broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/selfcheck", "broker/internal/strays", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota"},
 	"compat/security":          {"compat/broker", "compat/kafka", "compat/report", "integration/process"},
 	"cli/secure":               {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "internal/atomicfile", "logstore/vfs", "security/certs", "security/jaas", "security/sasl"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
 	"cli/access":               {"admin", "cli/call", "cli/terminal", "security/acl"},
@@ -209,11 +209,12 @@ var allowed = map[string][]string{
 
 	// verdict judges the facts that admin reads. survey adds what each broker finds in its selfcheck.
 	"internal/verdict/survey":   {"admin", "internal/private", "internal/verdict"},
+	"broker/internal/strays":    {"broker/peer", "broker/replica", "controller/metadata", "internal/private", "internal/verdict", "logstore", "protocol/batch", "security/acl"},
 	"broker/internal/selfcheck": {"admin", "broker/config", "broker/replica", "controller", "controller/metadata", "internal/private", "internal/verdict", "security/acl"},
 	"internal/verdict":          {"admin"},
 
 	// cli/cluster is `blumfeld cluster`. placement computes the plan of a move, without a connection.
-	"cli/cluster":     {"admin", "admin/placement", "cli/call", "cli/terminal", "internal/verdict"},
+	"cli/cluster":     {"admin", "admin/placement", "cli/call", "cli/terminal", "internal/private", "internal/verdict", "internal/verdict/survey"},
 	"admin/placement": {},
 	"compat/commands": {"compat/broker"}, // it starts an Apache Kafka for the tests of the commands
 
@@ -230,6 +231,8 @@ var everywhere = []string{"internal/background", "internal/backoff", "internal/h
 
 // allowedInTests lists additional packages that test files may import.
 var allowedInTests = map[string][]string{
+	"broker/internal/strays": {"logstore/vfs"},
+
 	"broker/balance": {"controller/liveness", "controller/store"},
 	"broker/join":    {"controller/store", "integration/memnet"},
 
