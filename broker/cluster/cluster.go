@@ -100,8 +100,8 @@ func New(o Options, listeners config.Listeners) (Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := node{opts: o, id: settings.NodeID(o.Values), listeners: listeners, dialers: dialers}
-	if o.Values.Voters() == nil {
+	n := node{membership: newMembership(o), opts: o, id: settings.NodeID(o.Values), listeners: listeners, dialers: dialers}
+	if !n.configured {
 		return newJoinable(n), nil
 	}
 	m := &Member{node: n}
@@ -117,6 +117,7 @@ func New(o Options, listeners config.Listeners) (Node, error) {
 
 // node has what all parts of a Node need.
 type node struct {
+	membership
 	opts       Options
 	id         int32
 	listeners  config.Listeners

@@ -13,7 +13,6 @@ import (
 	"blumfeld/broker/join"
 	"blumfeld/broker/logdirs"
 	"blumfeld/broker/peer"
-	"blumfeld/broker/replica"
 	"blumfeld/broker/server"
 	"blumfeld/broker/settings"
 	"blumfeld/controller"
@@ -40,14 +39,13 @@ type JoinOptions struct {
 // without a restart. A newcomer is a Member from its start. While it is alone, it needs no heartbeats, and nobody can replace it.
 type Joinable struct {
 	Member
-	keyring   *join.Keyring
-	gate      *server.Gate
-	entrance  *entrance
-	seat      *seat
-	started   atomic.Pointer[controller.Controller]
-	broker    Broker
-	me        metadata.Broker // the registration, while the node is alone
-	clustered chan struct{}
+	keyring  *join.Keyring
+	gate     *server.Gate
+	entrance *entrance
+	seat     *seat
+	started  atomic.Pointer[controller.Controller]
+	broker   Broker
+	me       metadata.Broker // the registration, while the node is alone
 
 	recordsAddress bool // no other node can write its new address into the metadata
 }
@@ -56,7 +54,7 @@ func newJoinable(n node) *Joinable {
 	o, k := n.opts.Join, n.opts.Join.Keyring
 	n.opts.Values = n.opts.Values.InJoinedCluster(n.id)
 	n.dialers = dialers{brokers: n.nodeDialer(join.Broker), controllers: n.nodeDialer(join.Controller)}
-	j := &Joinable{Member: Member{node: n}, keyring: k, clustered: make(chan struct{})}
+	j := &Joinable{Member: Member{node: n}, keyring: k}
 	j.ctx, j.cancel = context.WithCancel(context.Background())
 	j.entrance = &entrance{keyring: k, listener: o.Listener, infant: o.Infant, called: o.Called}
 	j.gate = server.NewGate(o.Listener, server.GateOptions{
@@ -72,9 +70,6 @@ func newJoinable(n node) *Joinable {
 		upkeep: join.Upkeep{Keyring: k, Self: o.Self, Addresses: o.Addresses, Network: n.opts.Network, Logger: n.opts.Logger},
 	}
 	j.store = j.seat.store
-	if k.Joined() {
-		close(j.clustered)
-	}
 	return j
 }
 
@@ -220,12 +215,19 @@ func (j *Joinable) grow(ctx context.Context) error {
 	if _, err := j.controller.JoinCluster(ctx, j.me, controller.LastRun{}); err != nil { // the same incarnation keeps its epoch
 		return err
 	}
+	// What a member does at its start. A full disk must not end the node: the next start then only looks like one after a crash.
+	evidence := j.broker.Dirs.Inventory
+	if err := errors.Join(evidence.SaveEpoch(j.epoch), evidence.Save(ctx, j.controller, true)); err != nil {
+		j.opts.Logger.Warn("cannot save what the log directories have", "err", err)
+	}
+	descriptors := settings.DescriptorsOf(j.opts.Values)
+	j.broker.Server.SetDescriptors(descriptors.Clients, descriptors.Brokers)
 	j.confirmed.Store(new(time.Now())) // there has been no controller that could fence this broker
 	j.startHeartbeats(j.broker.Dirs, true)
 	offer()
 	j.attend()
 	j.follow()
-	close(j.clustered)
+	j.becomeMember()
 	j.opts.Logger.Info("this broker is now the first node of a cluster")
 	return nil
 }
@@ -308,26 +310,6 @@ func (j *Joinable) Close() {
 	j.Stop()
 	j.gate.Close()
 	j.entrance.serving.Wait()
-}
-
-// Alone implements Node.
-func (j *Joinable) Alone() bool {
-	select {
-	case <-j.clustered:
-		return false
-	default:
-		return true
-	}
-}
-
-// Clustered implements Node.
-func (j *Joinable) Clustered() <-chan struct{} { return j.clustered }
-
-// Contact implements Node.
-func (j *Joinable) Contact() *replica.Contact {
-	c := j.Member.Contact()
-	c.Alone = j.Alone
-	return c
 }
 
 // Sync implements Node.

@@ -258,16 +258,6 @@ func (m *Member) Close() {
 	}
 }
 
-// Alone implements Node.
-func (*Member) Alone() bool { return false }
-
-// Clustered implements Node.
-func (*Member) Clustered() <-chan struct{} {
-	always := make(chan struct{})
-	close(always)
-	return always
-}
-
 // Contact implements Node.
 func (m *Member) Contact() *replica.Contact {
 	return &replica.Contact{
@@ -280,6 +270,7 @@ func (m *Member) Contact() *replica.Contact {
 		// The controller fences this broker only if no heartbeat arrives during the session timeout. Followers fetch more often than
 		// that; see settings.ReplicaFetch.
 		Lasts: settings.SessionTimeout(m.opts.Values),
+		Alone: m.Alone,
 	}
 }
 
