@@ -3,14 +3,13 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -121,7 +120,7 @@ func joinThree(t *testing.T) (c *nodes, flags func(i int) []string) {
 	return c, flags
 }
 
-// TestRecoveryBesideRunningVoters is a user's mistake. The old voters must end, and keep the logs and the metadata that the survivor lacks.
+// TestRecoveryBesideRunningVoters is a user's mistake. The survivor must refuse, and the majority goes on.
 func TestRecoveryBesideRunningVoters(t *testing.T) {
 	t.Parallel()
 	c, flags := joinThree(t)
@@ -131,22 +130,14 @@ func TestRecoveryBesideRunningVoters(t *testing.T) {
 	if got := c.command(append([]string{"recover-quorum", "2"}, flags(1)...)...); !strings.Contains(got, "Controller 2 is now the only one") {
 		t.Fatalf("recover-quorum prints\n%s", got)
 	}
-	c.Start(1)
-	for _, i := range []int{0, 2} {
-		select {
-		case <-c.brokers[i].Exited():
-		case <-time.After(wait.Limit):
-			t.Fatalf("node %d continues", i+1)
-		}
-		if !strings.Contains(c.brokers[i].Stderr(), "recover-quorum has replaced the metadata") {
-			t.Errorf("node %d does not say why it ends", i+1)
-		}
-		for _, pattern := range []string{topic + "-0", "__cluster_metadata-0/member*/wal"} {
-			if found, _ := filepath.Glob(filepath.Join(c.options[i].Dir, pattern)); len(found) != 1 {
-				t.Errorf("node %d has lost %s", i+1, pattern)
-			}
-		}
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
+	defer cancel()
+	exit, err := process.Run(ctx, c.options[1])
+	if err != nil || exit.Code != 1 || !strings.Contains(exit.Stderr, "its old cluster was seen working") {
+		t.Fatalf("the survivor ends with %+v, error %v", exit, err)
 	}
+	c.Produce(c.Client(), topic, "v")
+	c.CheckValues("v", 2)
 }
 
 // TestLostMajorityAfterJoin continues with the second node of a joined cluster. The others return with their disks, and become voters again
