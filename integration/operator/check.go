@@ -97,13 +97,16 @@ func (w *world) serves() (*reading, error) {
 }
 
 func (w *world) audit(s status, r *reading) {
-	told := s.text
+	var told string
 	for _, n := range w.members() {
 		told += n.output()
 	}
 	var err error
 	w.Fates, err = w.load.audit(r.served, w.holdings(w.members()...), func(folder string) bool {
-		return strings.HasSuffix(folder, "-stray") && strings.Contains(told, filepath.Base(folder))
+		if above := filepath.Base(filepath.Dir(folder)); strings.HasPrefix(above, "before-join-") {
+			return strings.Contains(told, above)
+		}
+		return strings.HasSuffix(folder, "-stray") && strings.Contains(s.text, filepath.Base(folder))
 	})
 	w.logf("records: %+v", w.Fates)
 	w.must(err)

@@ -20,7 +20,8 @@ func (w *world) holdings(nodes ...*node) holdings {
 	found := make(holdings)
 	for _, n := range nodes {
 		segments, _ := filepath.Glob(n.path("*", "*.log"))
-		for _, segment := range segments {
+		aside, _ := filepath.Glob(n.path("*", "*", "*.log"))
+		for _, segment := range append(segments, aside...) {
 			if folder := strings.TrimPrefix(filepath.Dir(segment), w.Dir+"/"); !strings.HasSuffix(folder, "-delete") {
 				data, _ := os.ReadFile(segment) // a running node may just have removed it
 				for _, number := range numbersIn(data) {
@@ -139,10 +140,14 @@ func (w *world) restartClones() {
 	}
 }
 
-// endOutsiders discards the clones, and what a reinstalled node has written.
+// endOutsiders discards the clones, and stops a reinstalled node, so that it can join.
 func (w *world) endOutsiders() {
 	for _, n := range filter(w.nodes, func(n *node) bool { return n.outside && !n.gone }) {
-		n.gone, n.outside = n.original != nil, false
-		w.must(w.empty(n))
+		if n.original != nil {
+			w.must(w.lose(n))
+		} else {
+			w.stopAll(n)
+			n.outside, n.stale = false, true
+		}
 	}
 }

@@ -29,7 +29,7 @@ type node struct {
 	original *node // of a clone
 	outside  bool  // a clone, or reinstalled: the operator does not take it for a part of the cluster
 	forced   bool  // the operator has made it a second cluster
-	stale    bool  // the cluster was rebuilt without it, so it must join again
+	stale    bool  // it or its cluster has begun anew, so it must join again
 	draining bool
 	gone     bool // for good
 }
