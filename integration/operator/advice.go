@@ -96,10 +96,10 @@ func (a *adviser) member(id int) *node {
 	return nil
 }
 
-// mayReturn is false for a machine that is gone, and for one with an empty disk that could not join.
+// mayReturn is false for a machine that is gone, and for one with an empty disk that does not get ready.
 func (a *adviser) mayReturn(id int) bool {
 	n := a.member(id)
-	return n != nil && (n.ready() || !n.blank() || len(a.holdings(n)) > 0 || time.Since(a.since) < recipeTime)
+	return n != nil && (n.ready() || len(a.holdings(n)) > 0 || time.Since(a.since) < recipeTime)
 }
 
 // revive starts the nodes that do not run. If one has ended with a remedy, it follows that.
@@ -113,9 +113,13 @@ func (a *adviser) revive(nodes ...*node) {
 				a.Advice = append(a.Advice, "last words: join")
 				_ = a.join(n)
 			}
+			if strings.Contains(n.lastWords(), "no partition waits for this one") || strings.Contains(n.lastWords(), "was removed from its cluster") && n.draining {
+				a.logf("%v is switched off", n)
+				n.gone = true // that excuses no record
+			}
 		}
 	}
-	_ = a.start(nodes...) // the next status tells
+	_ = a.start(filter(nodes, func(n *node) bool { return !n.gone })...) // the next status tells
 	if a.since != before {
 		a.began = time.Now()
 	}
@@ -134,11 +138,17 @@ func (a *adviser) carryOut(f finding, c command) {
 	case "run_stopped":
 		if c.StopAll {
 			a.halt()
-			defer a.resume(n)
 		}
 		a.stopAll(n)
 		_, err = a.runOn(n, c.Args...)
-		_ = a.start(n)
+		switch {
+		case err != nil || !c.StopAll:
+			_ = a.start(n)
+		case c.verb() == "recover-quorum":
+			a.resume(n)
+		default:
+			a.gather(n)
+		}
 	default:
 		a.fail(fmt.Errorf("law (d): the status advises the unknown action %q", c.Action))
 	}

@@ -75,6 +75,17 @@ func (w *world) rebuild(first *node, command ...string) error {
 	w.halt()
 	for _, n := range w.members() {
 		w.must(os.RemoveAll(n.path(metadataFolder)))
+	}
+	if _, err := w.runOn(first, command...); err != nil {
+		w.fail(fmt.Errorf("law (d): the metadata is lost, and %s fails: %w", command[0], err))
+	}
+	w.gather(first)
+	return nil
+}
+
+// gather has the steps after restore or recover.
+func (w *world) gather(first *node) {
+	for _, n := range w.members() {
 		switch n.stale = n != first; {
 		case n == first:
 		case n.binary == w.Released: // its recipe
@@ -83,15 +94,11 @@ func (w *world) rebuild(first *node, command ...string) error {
 			_, _ = w.runOn(n, "reset-metadata", "--replace") // what fails here shows in the next check
 		}
 	}
-	if _, err := w.runOn(first, command...); err != nil {
-		w.fail(fmt.Errorf("law (d): the metadata is lost, and %s fails: %w", command[0], err))
-	}
 	w.launch(first)
 	if !w.script.Setup.Static {
 		_ = w.await(first)
 	}
 	_ = w.start(w.members()...) // the check tries again
-	return nil
 }
 
 func (w *world) recoverQuorum(lost ...*node) error {
