@@ -10,8 +10,11 @@ import (
 	"blumfeld/logstore/vfs"
 )
 
-// syncPatience is how long no sync may end although writes do. The sync of a whole segment can take many seconds on a disk that works.
-const syncPatience = 30 * time.Second
+const (
+	// syncPatience is how long no sync may end if writes do, or if it is large. That of a whole segment can take many seconds on a disk that works.
+	syncPatience = 30 * time.Second
+	largeSync    = 16 << 20 // bytes written to the file since its last sync
+)
 
 // Disk is the file system of one log directory. RemoveAll is not watched: its time has no bound, and no client waits for it.
 type Disk struct {
@@ -20,6 +23,7 @@ type Disk struct {
 	running       [2]atomic.Int32
 	turn          atomic.Int32
 	syncing       atomic.Int32
+	syncingLarge  atomic.Int32
 	wrote, synced atomic.Bool // since the last look
 
 	// Only Look uses these fields.
@@ -38,7 +42,7 @@ func (d *Disk) Look(passed time.Duration) (hangs, busy bool) {
 	if d.synced.Swap(false) || !syncing || !d.wasSyncing {
 		d.noSync, d.noProgress = 0, 0
 	}
-	if d.wasSyncing = syncing; d.wrote.Swap(false) {
+	if d.wasSyncing = syncing; d.wrote.Swap(false) || d.syncingLarge.Load() > 0 {
 		d.noProgress = 0
 	}
 	return max(d.oldest, d.noProgress) >= sickness.Patience || d.noSync >= syncPatience, syncing || d.running[0].Load()+d.running[1].Load() > 0
@@ -131,12 +135,13 @@ func (d *Disk) watched(f vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &file{f, d}, nil
+	return &file{File: f, d: d}, nil
 }
 
 type file struct {
 	vfs.File
-	d *Disk
+	d        *Disk
+	unsynced atomic.Int64
 }
 
 func (f *file) ReadAt(p []byte, off int64) (int, error) {
@@ -149,6 +154,7 @@ func (f *file) WriteAt(p []byte, off int64) (int, error) {
 	if !f.d.wrote.Load() {
 		f.d.wrote.Store(true)
 	}
+	f.unsynced.Add(int64(len(p)))
 	return f.File.WriteAt(p, off)
 }
 
@@ -163,6 +169,10 @@ func (f *file) Preallocate(off, n int64) error {
 }
 
 func (f *file) Sync() error {
+	if f.unsynced.Swap(0) >= largeSync {
+		f.d.syncingLarge.Add(1)
+		defer f.d.syncingLarge.Add(-1)
+	}
 	f.d.syncing.Add(1)
 	defer f.d.endSync()
 	return f.File.Sync()

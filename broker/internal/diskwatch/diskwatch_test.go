@@ -12,12 +12,14 @@ func TestWhenADiskHangs(t *testing.T) {
 	for name, test := range map[string]struct {
 		stuck       vfs.OpKind
 		otherWrites bool
+		bytes       int
 		want        int // the first look that reports it
 	}{
-		"one write among others": {vfs.OpWrite, true, 5},
-		"a read":                 {vfs.OpRead, false, 5},
-		"a sync":                 {vfs.OpSync, false, 5},
-		"a sync beside writes":   {vfs.OpSync, true, 31},
+		"one write among others": {vfs.OpWrite, true, 1, 5},
+		"a read":                 {vfs.OpRead, false, 1, 5},
+		"a sync":                 {vfs.OpSync, false, 1, 5},
+		"a sync beside writes":   {vfs.OpSync, true, 1, 31},
+		"the sync of a segment":  {vfs.OpSync, false, largeSync, 31},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			thaw := make(chan struct{})
@@ -30,7 +32,7 @@ func TestWhenADiskHangs(t *testing.T) {
 			stuck, _ := d.Create("/stuck")
 			other, _ := d.Create("/other")
 			go func() {
-				stuck.WriteAt([]byte{1}, 0)
+				stuck.WriteAt(make([]byte, test.bytes), 0)
 				stuck.ReadAt([]byte{1}, 0)
 				stuck.Sync()
 			}()
