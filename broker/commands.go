@@ -22,6 +22,9 @@ func Backup(ctx context.Context, c Config, file string, out io.Writer) error {
 
 // Restore fills an empty metadata store from a backup; see [repair.Restore].
 func Restore(ctx context.Context, c Config, file string, out io.Writer) error {
+	if err := c.complete().setPausedAside("restore"); err != nil { // its files have another cluster id than the backup
+		return err
+	}
 	return c.withNewMetadata(ctx, out, func(o repair.Options) error { return repair.Restore(ctx, o, file, out) })
 }
 

@@ -36,6 +36,7 @@ type pause struct {
 func (p *pause) Error() string {
 	return fmt.Sprintf("this node is paused: its directory is new, but %s calls it as a member of a cluster. If its disk is not mounted, mount it. "+
 		"If it is lost, start the node with --join HOST:PORT --token-file FILE; `blumfeld token` on another node prints the token. "+
+		"If it was the only controller, run `blumfeld restore FILE` here, or `blumfeld recover` on another node. "+
 		"To begin a new cluster here, start it with --override %s=true", p.Caller, config.NewCluster.Name())
 }
 
@@ -58,12 +59,22 @@ func (c Config) paused() (*pause, error) {
 }
 
 func (c Config) endPause() error {
-	return cmp.Or(c.FS.Remove(c.pausePath()), c.FS.SyncDir(c.Values.MetadataDir()))
+	for _, dir := range c.allDirs() {
+		if err := cmp.Or(c.FS.Remove(filepath.Join(dir, pauseFile)), c.FS.SyncDir(dir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// allDirs can list the directory of the metadata twice.
+func (c Config) allDirs() []string {
+	return slices.Concat(c.Values.LogDirs(), []string{c.Values.MetadataDir()})
 }
 
 // contents returns the paths of all entries of the node's directories.
 func (c Config) contents() (paths []string) {
-	for _, dir := range slices.Concat(c.Values.LogDirs(), []string{c.Values.MetadataDir()}) {
+	for _, dir := range c.allDirs() {
 		entries, _ := c.FS.ReadDir(dir) // it may not exist
 		for _, e := range entries {
 			paths = append(paths, filepath.Join(dir, e.Name))
@@ -85,8 +96,11 @@ func (n *node) guardInfancy() (infant func() bool, called func(host string)) {
 
 func (c Config) storePause(p *pause) {
 	text, err := json.Marshal(p)
-	if err = cmp.Or(err, vfs.WriteFileAtomic(c.FS, c.Values.MetadataDir(), c.pausePath(), text)); err != nil {
-		c.Logger.Error("the pause of this node will not outlast a restart", "err", err)
+	for _, dir := range c.allDirs() {
+		err = cmp.Or(err, vfs.WriteFileAtomic(c.FS, dir, filepath.Join(dir, pauseFile), text))
+	}
+	if err != nil {
+		c.Logger.Error("the pause of this node may not outlast a restart", "err", err)
 	}
 }
 
@@ -120,22 +134,31 @@ func (c Config) servePause(ctx context.Context, p *pause) error {
 	return nil
 }
 
-// leaveSecondCluster renames all that a paused node has written, so that the node can join.
+// leaveSecondCluster lets a paused node join.
 func (c Config) leaveSecondCluster() error {
+	if len(c.Join.Addresses) == 0 {
+		return nil
+	}
+	return c.setPausedAside("join")
+}
+
+// setPausedAside renames all that a paused node has written, and ends the pause.
+func (c Config) setPausedAside(before string) error {
 	p, err := c.paused()
-	if p == nil || len(c.Join.Addresses) == 0 {
+	if p == nil {
 		return err
 	}
-	suffix := ".before-join-" + c.Now().UTC().Format("20060102T150405Z")
+	suffix := ".before-" + before + "-" + c.Now().UTC().Format("20060102T150405Z")
 	for _, path := range c.contents() {
-		if path == c.pausePath() || slices.Contains(p.Foreign, path) {
+		mark := filepath.Join(filepath.Dir(path), pauseFile) // a disk that was mounted later has none, and has the real logs
+		if _, err := c.FS.Stat(mark); err != nil || path == mark || slices.Contains(p.Foreign, path) {
 			continue
 		}
 		err := cmp.Or(c.FS.Rename(path, path+suffix), c.FS.SyncDir(filepath.Dir(path)))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // the directory of the metadata can be listed twice
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // see allDirs
 			return err
 		}
 	}
-	c.Logger.Warn("this node joins, and keeps what it has written before its pause under other names", "suffix", suffix)
+	c.Logger.Warn("this node keeps what it has written before its pause under other names", "suffix", suffix)
 	return c.endPause()
 }

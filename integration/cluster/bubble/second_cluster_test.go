@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"blumfeld/broker"
 	"blumfeld/broker/health"
 	"blumfeld/broker/join"
 	"blumfeld/broker/peer"
@@ -27,10 +28,13 @@ func TestFirstNodeWithEmptyDisk(t *testing.T) {
 		join.Upkeep{Keyring: k, Network: c.client}.Refresh(c.T.Context())
 		wait.Pass(time.Second)
 	}
-	paused := func(t *testing.T) *nodes {
+	paused := func(t *testing.T, properties ...string) *nodes {
 		c := joinedNodes(t, 3)
 		c.Kill(0)
 		c.node[0].disk = vfs.NewMem(nil)
+		for _, p := range properties {
+			c.node[0].set(p)
+		}
 		for range 2 { // a restart changes nothing
 			c.launch(0)
 			wait.Pass(time.Second)
@@ -48,6 +52,31 @@ func TestFirstNodeWithEmptyDisk(t *testing.T) {
 			c.invite(0, 1, c.token(1))
 			c.run(0)
 			wait.Until(t, "node 1 is back", func() bool { return c.image().Active(1) })
+		},
+		"a disk is mounted later": func(t *testing.T) {
+			const second = "/memory/second"
+			c := paused(t, "log.dirs="+dataDir+","+second)
+			disk := c.node[0].disk
+			c.Check(disk.RemoveAll(second))
+			c.Check(disk.MkdirAll(second + "/orders-0"))
+			c.invite(0, 1, c.token(1))
+			config := c.config(0)
+			config.Network, config.Join, config.HasVoter = c.net.Host(ip(0)), c.node[0].join, func(string) bool { return false }
+			c.Check(broker.Enter(t.Context(), config))
+			_, err := disk.Stat(second + "/orders-0")
+			c.Check(err)
+		},
+		"restores": func(t *testing.T) {
+			c := paused(t)
+			file, want := c.backup(), c.image().ClusterID()
+			c.Kill(1)
+			c.Kill(2)
+			c.node[0].own = nil
+			c.rebuild(file)
+			c.run(1)
+			if got := c.image().ClusterID(); got != want {
+				t.Errorf("the cluster id is %s, want %s", got, want)
+			}
 		},
 		"override": func(t *testing.T) {
 			c := paused(t)
