@@ -22,7 +22,7 @@ type joinFlags struct {
 }
 
 func (f *flags) addJoinFlags() {
-	f.StringSliceVar(&f.join.addresses, "join", nil, "join the cluster of the broker at this host:port, or of one in this list; a node that has joined ignores it")
+	f.StringSliceVar(&f.join.addresses, "join", nil, "join the cluster of the broker at this host:port, or of one in this list; a member needs it only to find moved voters, or to join again")
 	f.StringVar(&f.join.tokenFile, "token-file", "", "for --join: the file with the output of blumfeld token")
 	f.StringVar(&f.join.secretFile, "secret-file", "", "instead of --token-file: a file with a secret that all nodes have and that does not expire; "+
 		"the node with the first address of --join begins the cluster")
