@@ -40,7 +40,7 @@ func unregisterCommand(c *call.Call) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := a.Unregister(ctx, id); err != nil {
+			if err := a.GiveUp(ctx, id); err != nil {
 				return err
 			}
 			return printChanged(c, id, "Unregistered broker %d.\n")
