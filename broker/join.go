@@ -27,12 +27,13 @@ import (
 	"blumfeld/security/acl"
 )
 
-// JoinOptions say how a node finds a joined cluster. A node that has joined needs none.
+// JoinOptions say how a node finds a joined cluster. A member needs them only to find moved voters, or to join again.
 type JoinOptions struct {
 	// Addresses are those of brokers of the cluster. With a shared secret, the node that has the first address begins the cluster if no
 	// other answers.
 	Addresses []string
-	// Token returns the token or the shared secret. It is called only if the node needs it, or if Shared is true.
+	// Token returns the token or the shared secret. It is called at each start with Addresses or Shared. Without Shared, a member also
+	// starts if it is nil or fails.
 	Token  func() (join.Token, error)
 	Shared bool
 	// OwnID is true if the user has chosen node.id. Otherwise the cluster chooses.
@@ -55,6 +56,9 @@ func Enter(ctx context.Context, c Config) error {
 		return err
 	}
 	joined := !damaged && k.Joined()
+	if joined && o.Token == nil {
+		return nil
+	}
 	if c.Values.ListsControllers() {
 		return errors.New("--join contradicts the properties, which describe a cluster with controller.quorum.voters or controller.quorum.bootstrap.servers")
 	}
@@ -107,7 +111,7 @@ func Enter(ctx context.Context, c Config) error {
 	switch {
 	case n.MayBegin && (len(n.Addresses) == 0 || hasMetadata && (k.Signs() || !n.ClusterRuns(ctx))):
 		return nil
-	case hasMetadata && clusterID == "" && !joined:
+	case hasMetadata && !joined && (clusterID == "" || !c.wasInCluster()):
 		return fmt.Errorf("--join: %s has the data of a broker that has run alone, which cannot be merged into a cluster: "+
 			"give this node another directory with --log-dirs", c.Values.MetadataDir())
 	case len(n.Addresses) == 0:
@@ -147,6 +151,15 @@ func ownerOfLogs(c Config) (clusterID string, nodeID int32) {
 		}
 	}
 	return "", -1
+}
+
+// wasInCluster reports whether the logs have the inventory's note of a registration in a cluster. Their cluster id does not show that,
+// because a single node can get the same one from CLUSTER_ID or from a backup.
+func (c Config) wasInCluster() bool {
+	return slices.ContainsFunc(c.Values.LogDirs(), func(dir string) bool {
+		_, err := c.FS.Stat(filepath.Join(dir, "broker.epoch"))
+		return err == nil
+	})
 }
 
 // selfAt describes a node whose listener between brokers is l.

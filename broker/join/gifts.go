@@ -23,7 +23,7 @@ func (u Upkeep) Gifts(ctx context.Context) [][]byte {
 			continue
 		}
 		asking.Go(func() {
-			if out, _, err := exchange(ctx, u.Network, m.Address(), k.ClientTLS(members), request{Op: opGift}); err == nil {
+			if out, _, err := exchange(ctx, u.Network, k.standing.Load().locate(m).Address(), k.ClientTLS(members), request{Op: opGift}); err == nil {
 				gifts[i] = out.Gift
 			}
 		})
