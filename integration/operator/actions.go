@@ -18,7 +18,10 @@ type action struct {
 	do func(w *world, topic string, nodes []*node) error
 }
 
-func (a action) name() string { return strings.Fields(a.usage)[0] }
+func (a action) name() string {
+	name, _, _ := strings.Cut(a.usage, " ")
+	return name
+}
 
 func actionOf(name string) (action, bool) {
 	for _, a := range actions() {

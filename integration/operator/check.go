@@ -6,12 +6,13 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
-
-	"blumfeld/integration/wait"
 )
 
 // lieTime is how long a status may be well, in at least three tries, while clients fail. The cluster needs some time to notice a fault.
 const lieTime = 45 * time.Second
+
+// mendTime is how long a remedy may take. A broker that was sick several times stays marked for up to 160 s.
+const mendTime = 200 * time.Second
 
 // check follows the status until it is well, and checks the laws. Only then does it mend what the status has not asked for, and checks again.
 func (w *world) check() {
@@ -28,6 +29,12 @@ func (w *world) check() {
 			_ = w.round(shortRound)
 			advice.follow(s)
 			return fmt.Errorf("law (d): the advice does not help: %v", s)
+		}
+		// This is only a note, because the cluster cannot know whether its owner has another registry.
+		for _, f := range filter(s.Notes, func(f finding) bool { return f.Kind == "registry_read_only" }) {
+			for _, c := range filter(f.Commands, func(c command) bool { return c.Action == "run" }) {
+				advice.carryOut(f, c)
+			}
 		}
 		r, err := w.serves()
 		if err != nil {
@@ -49,9 +56,9 @@ func (w *world) check() {
 		return nil
 	}
 	// Each new remedy gets the whole limit.
-	err := w.retry(wait.Limit, try)
-	for err != nil && w.ctx.Err() == nil && time.Since(advice.since) < wait.Limit {
-		err = w.retry(wait.Limit-time.Since(advice.since), try)
+	err := w.retry(mendTime, try)
+	for err != nil && w.ctx.Err() == nil && time.Since(advice.since) < mendTime {
+		err = w.retry(mendTime-time.Since(advice.since), try)
 	}
 	for _, n := range w.members() {
 		if err != nil && n.lastWords() != "" {

@@ -50,15 +50,15 @@ func TestSaved(t *testing.T) { mustPass(t, saved(t, "testdata/*")) }
 // histories, so the test looks for the first seeds that begin in the right way.
 func TestFindsReleasedFaults(t *testing.T) {
 	for name, beginning := range map[string]string{
-		"restore on a node that is behind": `^setup joined [3-5]( secure)?\nbackup .\n(stop|kill) 1\nrestore 1\n`,
-		"old copy of the first broker":     `^setup joined [45]( secure)?\ncopy 1\nstop [45]\nput-back 1\n`,
+		"restore on a node that is behind": `^setup joined [3-5]( secure)?\n((backup|copy) .\n)+(stop|kill) 1\nrestore 1\n`,
+		"old copy of the first broker":     `^setup joined [45]( secure)?\n((backup|copy) .\n)+stop [45]\n((backup .|copy [2-5])\n)*put-back 1\n`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			form := regexp.MustCompile(beginning)
 			for seed, tries := uint64(1), 0; tries < 5 && seed < 1e6; seed++ {
 				h := generated(seed)
-				if !form.MatchString(h.script.String()) {
+				if h.script.Setup.Static || h.script.Setup.Nodes < 3 || !form.MatchString(h.script.Without("create").String()) {
 					continue
 				}
 				tries++ // the cluster chooses the places of the replicas
