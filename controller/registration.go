@@ -144,8 +144,8 @@ func (c *Controller) planRegistration(img *metadata.Image, b metadata.Broker) ([
 // UnregisterBroker removes the registration of a broker that will not return, and its row as a member. The partitions of this broker get other
 // leaders if possible, and the broker leaves every ISR. From revision rev on, the Image shows these changes.
 //
-// Errors: BrokerIDNotRegistered; InvalidRequest if the broker is alive, or is a voter of a joined cluster; RequestTimedOut if ctx ended. After
-// RequestTimedOut some partitions may have changed.
+// Errors: BrokerIDNotRegistered; InvalidRequest if the broker is alive, or is a voter of a joined cluster that is not awaited;
+// RequestTimedOut if ctx ended. After RequestTimedOut some partitions may have changed.
 //
 // Deviation: Kafka also unregisters a live broker, which then serves no client until its next start.
 func (c *Controller) UnregisterBroker(ctx context.Context, id int32) (rev int64, err error) {
@@ -164,6 +164,9 @@ func (c *Controller) UnregisterBroker(ctx context.Context, id int32) (rev int64,
 	return c.update(ctx, func(img *metadata.Image) ([]store.Cond, []store.Op, error) {
 		if err := c.checkUnregistration(img, id); err != nil {
 			return nil, nil, err
+		}
+		if b, _ := img.Broker(id); c.votesInJoined(img, id) { // it stays a member until the active controller has taken its vote
+			return []store.Cond{store.IfRevision(metadata.BrokerKey(id), b.ModRevision)}, []store.Op{store.Delete(metadata.BrokerKey(id))}, nil
 		}
 		ch := planRemoval(img, id)
 		return ch.conds, ch.ops, nil
@@ -204,7 +207,7 @@ func (c *Controller) checkUnregistration(img *metadata.Image, id int32) error {
 		return refuse(kerr.BrokerIDNotRegistered, "Broker ID %d is not currently registered", id)
 	case id == c.opts.NodeID || c.opts.SessionAlive != nil && c.opts.SessionAlive(b) || !c.onlyWriter() && !b.Fenced:
 		return refuse(kerr.InvalidRequest, "Broker %d is running: stop it before it is unregistered.", id)
-	case c.votesInJoined(img, id):
+	case c.votesInJoined(img, id) && !b.Awaited(): // no drain can end while a broker is awaited
 		return refuse(kerr.InvalidRequest, "Broker %d is a voter: drain it, so that another broker takes its vote.", id)
 	}
 	return nil

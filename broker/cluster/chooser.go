@@ -77,10 +77,7 @@ func (c *chooser) choose(ctx context.Context, image *metadata.Image) error {
 // removeUnlisted removes a node that has taken its place between its removal and the change of the list. Even without a vote, it
 // would keep a later voter out.
 func (c *chooser) removeUnlisted(ctx context.Context, image *metadata.Image) (err error) {
-	unlisted := func(id int32) bool {
-		voters, _ := image.Voters()
-		return !slices.ContainsFunc(voters, func(v metadata.Voter) bool { return v.NodeID == id })
-	}
+	unlisted := func(id int32) bool { return !isVoter(image, id) }
 	seated := c.voter.Seated()
 	if !slices.ContainsFunc(seated, unlisted) {
 		return nil
@@ -107,26 +104,32 @@ func (c *chooser) remove(ctx context.Context, id int32) error {
 }
 
 func (c *chooser) nodes(image *metadata.Image) (nodes []seats.Node) {
-	listed, _ := image.Voters()
 	voting, silent, draining := c.voter.Voting(), c.controller.Silent(), image.Draining()
 	lostAfter := c.opts.Values.Balance(image.BrokerConfigs(""), true).RepairAfter
 	for _, m := range image.Members() {
-		b, _ := image.Broker(m.NodeID)
+		b, registered := image.Broker(m.NodeID)
+		listed := isVoter(image, m.NodeID)
 		dead, isSilent := silent[m.NodeID]
 		nodes = append(nodes, seats.Node{
-			ID: m.NodeID, Rack: b.Rack, Up: image.Active(m.NodeID), Lost: isSilent && dead >= lostAfter, Draining: slices.Contains(draining, m.NodeID),
-			Listed: slices.ContainsFunc(listed, func(v metadata.Voter) bool { return v.NodeID == m.NodeID }), Voting: slices.Contains(voting, m.NodeID),
+			ID: m.NodeID, Rack: b.Rack, Up: image.Active(m.NodeID), Lost: isSilent && dead >= lostAfter,
+			Listed: listed, Voting: slices.Contains(voting, m.NodeID),
+			Draining: slices.Contains(draining, m.NodeID) || listed && !registered, // a user has given it up
 		})
 	}
 	return nodes
 }
 
-// dropNewcomers locks out the nodes that have died between their admission and their registration.
+func isVoter(image *metadata.Image, id int32) bool {
+	voters, _ := image.Voters()
+	return slices.ContainsFunc(voters, func(v metadata.Voter) bool { return v.NodeID == id })
+}
+
+// dropNewcomers locks out the nodes that have died between their admission and their registration, and former voters that a user has given up.
 func (c *chooser) dropNewcomers(ctx context.Context, image *metadata.Image) (err error) {
 	earlier := c.newcomers
 	c.newcomers = make(map[[2]int64]time.Time)
 	for _, m := range image.Members() {
-		if _, registered := image.Broker(m.NodeID); registered {
+		if _, registered := image.Broker(m.NodeID); registered || isVoter(image, m.NodeID) {
 			continue
 		}
 		_, revision := image.Member(m.NodeID)

@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"blumfeld/broker/logdirs"
 	"blumfeld/broker/settings"
@@ -56,8 +58,7 @@ func (o Options) writeBackup(ctx context.Context, w io.Writer) (err error) {
 	case err == nil:
 		defer conn.Close()
 		defer context.AfterFunc(ctx, func() { conn.Close() })()
-		_, err = io.Copy(w, conn)
-		return err
+		return receiveBackup(w, conn)
 	case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, syscall.EINVAL):
 		return err
 	}
@@ -96,6 +97,21 @@ func (o Options) writeBackup(ctx context.Context, w io.Writer) (err error) {
 		return nil
 	}
 	return found.write(ctx, w)
+}
+
+// receiveBackup limits only the wait for the first byte, which a node without a majority never sends.
+func receiveBackup(w io.Writer, conn net.Conn) error {
+	const patience = 30 * time.Second
+	conn.SetReadDeadline(time.Now().Add(patience))
+	if _, err := io.CopyN(w, conn, 1); errors.Is(err, os.ErrDeadlineExceeded) {
+		return fmt.Errorf("the running node has sent no metadata for %v: it needs a majority of the controllers, see `blumfeld cluster status`; "+
+			"without one, stop a voter and run the command there", patience)
+	} else if err != nil && err != io.EOF { // checkBackup refuses an empty file
+		return err
+	}
+	conn.SetReadDeadline(time.Time{})
+	_, err := io.Copy(w, conn)
+	return err
 }
 
 const onlyVoters = "a node that is no voter must run for a backup"

@@ -117,6 +117,7 @@ func (h *Heartbeats) heard(reply liveness.Reply, err error) time.Duration {
 		unknown := errors.Is(err, kerr.StaleBrokerEpoch) || errors.Is(err, kerr.BrokerIDNotRegistered)
 		switch {
 		case !unknown || h.replaced:
+		case errors.Is(err, kerr.StaleBrokerEpoch) && h.leaving.Load(): // as when it starts again for older metadata
 		case errors.Is(err, kerr.StaleBrokerEpoch):
 			h.opts.Logger.Error("this broker has lost its registration: another process has its node id; restart it", "err", err)
 		default:

@@ -48,9 +48,13 @@ func (w *Witness) Check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, registered := image.Broker(w.NodeID)
-	if givenUp := !registered && m.written > 0; givenUp || m.void {
+	if m.void {
 		return nil
+	}
+	if _, registered := image.Broker(w.NodeID); !registered && m.written > 0 {
+		// A user has given this broker up. That must still count if it registers, and dies before its next mark.
+		_, _, err := w.Store.Txn(ctx, nil, []store.Op{store.Put(markKey(w.NodeID), []byte(void))})
+		return err
 	}
 	// This broker's placeholder prevents all elections. Its mark becomes void last, so after a crash it begins again.
 	first := store.IfRevision(markKey(w.NodeID), m.written) // another witness can be faster
