@@ -4,6 +4,7 @@ package etcd
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"os"
@@ -154,6 +155,44 @@ func TestAllVotersMove(t *testing.T) {
 			c.awaitRecorded(1)
 		})
 	}
+}
+
+// TestOldCopyHasOldAddresses puts back a copy from the time before all voters moved.
+func TestOldCopyHasOldAddresses(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	c.kill(2)
+	restore := c.copyDisk(2)
+	c.kill(1)
+	c.kill(3)
+	for id := range c.nodes {
+		c.move(newVoter(t, id), 1, 2, 3)
+	}
+	c.nodes[2].opts.Dir = t.TempDir() // the new member proves that the copy is old, whoever leads
+	c.begin(1, 3)()
+	c.setVoters(c.voters, 10, 1, 3)
+	c.begin(2)()
+	putOnce(t, c.store(2), "k", []byte("v"))
+	restore()
+	c.begin(2)()
+	c.expect(2, "k=v")
+}
+
+// TestStopBeforeReachingItself ends Open after the disk has chosen its cluster, and before it has checked its address.
+func TestStopBeforeReachingItself(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t, 3)
+	opts := c.nodes[1].opts
+	open(t, Options{Dir: opts.Dir, NodeID: 1}).Close()
+	ready := c.begin(2, 3)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
+	defer cancel()
+	opts.Logger = slog.New(slog.NewTextHandler(cancelAt{"becomes the metadata of a cluster", cancel}, nil))
+	if _, err := Open(ctx, opts); !errors.Is(err, context.Canceled) {
+		t.Errorf("Open returns the error %v, want context.Canceled", err)
+	}
+	c.begin(1)()
+	ready()
 }
 
 // TestOnlyVoterGetsSecond adds a voter to a configured list of one. Until then the disk stays that of a single voter.

@@ -327,11 +327,12 @@ const (
 
 // enterCluster waits until the disk belongs to a cluster: a new cluster or a running cluster. It returns the name and the origin
 // of this disk's member.
-func (p *peers) enterCluster(ctx context.Context) (name string, from *origin, err error) {
+func (p *peers) enterCluster(ctx context.Context) (name string, _ *origin, err error) {
 	wait := newWaitLog(p.log)
 	pauses := backoff.Backoff{Min: minAskPause, Max: maxAskPause}
 	for {
 		me := p.self()
+		var from *origin
 		var reason string
 		if me.Origin != nil {
 			reason, err = p.checkDisk(ctx)
@@ -373,7 +374,11 @@ func (p *peers) tryEnter(ctx context.Context, me answer) (from *origin, reason s
 	answers, silent := p.askEach(ctx, me.Voters, func(a answer) bool {
 		return p.managed && a.HasLeader && a.Revision >= me.Revision && a.Revision < me.Revision+revisionGap/2 // see isCopy
 	})
-	if newer := newerVoters(me, answers, p.managed); newer != nil {
+	newer := newerVoters(me, answers, p.managed)
+	if newer == nil && len(silent) > 0 && p.configured != nil && !slices.Equal(p.configured, me.Voters) { // the list of an old copy is old too
+		newer = newerVoters(me, p.survey(ctx, p.configured), p.managed)
+	}
+	if newer != nil {
 		return nil, "the list of voters has changed", p.setVoters(newer.Voters, newer.Revision)
 	}
 	do, other, err := nextStep(me, answers)
