@@ -6,6 +6,7 @@ import (
 
 	"blumfeld/broker/config"
 	"blumfeld/broker/health"
+	"blumfeld/broker/join"
 	"blumfeld/broker/peer"
 	"blumfeld/broker/repair"
 )
@@ -38,7 +39,18 @@ type MetadataFiles = repair.Files
 
 // ResetMetadata sets the metadata of a stopped controller aside; see [repair.ResetMetadata].
 func ResetMetadata(c Config, out io.Writer) error {
-	return repair.ResetMetadata(c.repairOptions(), out)
+	c, o := c.complete(), c.repairOptions()
+	k, err := join.OpenKeyring(c.folder(), c.Now)
+	if err != nil {
+		return err
+	}
+	if k.Joined() && k.Recovered() { // it has not served since, so its roster and its logs are still those of the old cluster
+		o.Members = k.Roster().Voters
+	}
+	if err := repair.ResetMetadata(o, out); err != nil {
+		return err
+	}
+	return c.folder().UnmarkRecovered()
 }
 
 // ForceOptions are the argument of Config.ForceVoter.

@@ -194,6 +194,9 @@ func (f Folder) MarkRecovered() error {
 	return f.write(recoveredFile, nil)
 }
 
+// UnmarkRecovered is for a member that has given up the result of recover-quorum.
+func (f Folder) UnmarkRecovered() error { return f.remove(recoveredFile) }
+
 // Recovered returns what MarkRecovered has noted.
 func (k *Keyring) Recovered() bool {
 	_, err := k.folder.FS.Stat(k.folder.path(recoveredFile))

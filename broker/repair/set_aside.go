@@ -48,10 +48,11 @@ func (o Options) setAside(out io.Writer) error {
 }
 
 // ResetMetadata sets the metadata of a stopped controller aside, so that it copies that of the others. This cannot be automatic after a restore:
-// the controller cannot tell it from a drill.
+// the controller cannot tell it from a drill. Nor after a needless recover-quorum: a copy would take the place of the real node.
 func ResetMetadata(o Options, out io.Writer) error {
-	if len(o.Values.Voters()) < 2 && len(o.Values.UnnamedControllers()) == 0 {
+	if len(o.Values.Voters()) < 2 && len(o.Values.UnnamedControllers()) == 0 && len(o.Members) < 2 {
 		return errors.New("the properties name no other controller: a joined node needs only --join and a token, " +
+			"with another directory if it has served after a needless recover-quorum, " +
 			"and the only controller needs `blumfeld restore FILE --replace` or `blumfeld recover --replace`")
 	}
 	if !o.Files.Replace {

@@ -76,7 +76,9 @@ func (p *peers) checkSuccession(ctx context.Context) error {
 		return nil
 	}
 	refusal := fmt.Errorf("metadata store: %w, with the voters %s; for a drill, use a network that does not reach them; "+
-		"to replace that cluster, stop all its nodes; in both cases run recover-quorum here again", errCopy, describe(id.Former))
+		"to replace that cluster, stop all its nodes; in both cases run recover-quorum here again; "+
+		"if the command was a mistake, and this node has not served since, `blumfeld reset-metadata --replace` lets it return with its logs",
+		errCopy, describe(id.Former))
 	if _, err := os.Stat(mark); err == nil {
 		return refusal
 	}

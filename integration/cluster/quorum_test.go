@@ -120,24 +120,50 @@ func joinThree(t *testing.T) (c *nodes, flags func(i int) []string) {
 	return c, flags
 }
 
-// TestRecoveryBesideRunningVoters is a user's mistake. The survivor must refuse, and the majority goes on.
+// TestRecoveryBesideRunningVoters is a user's mistake. The survivor must refuse, and the majority goes on. Then it returns with its logs.
 func TestRecoveryBesideRunningVoters(t *testing.T) {
 	t.Parallel()
-	c, flags := joinThree(t)
-	c.Stop(1)
-	c.CreateTopicOn(c.Client(), topic, []int32{1, 3})
-	c.Produce(c.Client(), topic, "v")
-	if got := c.command(append([]string{"recover-quorum", "2"}, flags(1)...)...); !strings.Contains(got, "Controller 2 is now the only one") {
-		t.Fatalf("recover-quorum prints\n%s", got)
+	for name, form := range map[string]func(*testing.T) (*nodes, func(int) []string){
+		"joined": joinThree,
+		"from properties": func(t *testing.T) (*nodes, func(int) []string) {
+			c := newNodes(t)
+			c.StartAll()
+			return c, func(i int) []string { return c.options[i].Flags() }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, flags := form(t)
+			run := func(line, want string) {
+				t.Helper()
+				if got := c.command(append(strings.Fields(line), flags(1)...)...); !strings.Contains(got, want) {
+					t.Fatalf("%s prints\n%swant %q", line, got, want)
+				}
+			}
+			c.CreateTopicOn(c.Client(), "alone", []int32{2})
+			c.Produce(c.Client(), "alone", "the only copy")
+			c.Stop(1)
+			c.CreateTopicOn(c.Client(), topic, []int32{1, 3})
+			c.Produce(c.Client(), topic, "v")
+			run("recover-quorum 2", "Controller 2 is now the only one")
+			ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
+			defer cancel()
+			exit, err := process.Run(ctx, c.options[1])
+			if err != nil || exit.Code != 1 || !regexp.MustCompile("its old cluster was seen working.*reset-metadata").MatchString(exit.Stderr) {
+				t.Fatalf("the survivor ends with %+v, error %v", exit, err)
+			}
+			c.Produce(c.Client(), topic, "v")
+
+			run("reset-metadata", "again with --replace")
+			run("reset-metadata --replace", "start this node")
+			c.Start(1)
+			c.untilControllers(1, "", allControllers)
+			c.CheckValues("v", 2)
+			wait.Until(t, "the node serves its old record", func() bool {
+				return strings.Contains(c.command("consume", "alone", "--exit", "-b", c.options[1].Addr()), "the only copy")
+			})
+		})
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
-	defer cancel()
-	exit, err := process.Run(ctx, c.options[1])
-	if err != nil || exit.Code != 1 || !strings.Contains(exit.Stderr, "its old cluster was seen working") {
-		t.Fatalf("the survivor ends with %+v, error %v", exit, err)
-	}
-	c.Produce(c.Client(), topic, "v")
-	c.CheckValues("v", 2)
 }
 
 // TestLostMajorityAfterJoin continues with the second node of a joined cluster. The others return with their disks, and become voters again
