@@ -9,6 +9,7 @@ import (
 
 	"blumfeld/broker/api"
 	"blumfeld/broker/internal/selfcheck"
+	"blumfeld/broker/logdirs"
 	"blumfeld/broker/registry"
 	"blumfeld/broker/server"
 	"blumfeld/broker/settings"
@@ -33,17 +34,21 @@ func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
 // readiness says whether this node can serve clients. A missing majority is never the cause by itself, but it is why a cause does not end.
 func (n *node) readiness() verdict.Readiness {
 	r := verdict.Readiness{Node: settings.NodeID(n.Values), Starting: n.ready.started.Load() == nil}
+	r.Joined = n.keyring != nil && n.keyring.Joined()
 	err := n.ready.check()
 	if err == nil {
 		return r
 	}
-	switch c := n.following.Load(); {
+	c := n.following.Load()
+	_, paused := errors.AsType[*pause](err)
+	r.Empty = paused || c == nil && n.HasVoter != nil && !n.HasVoter(logdirs.MetadataFolder(n.Values))
+	switch {
 	case c != nil && c.Leader() >= 0:
 	case c != nil:
 		for _, v := range c.Voters() {
 			r.Voters = append(r.Voters, v.NodeID)
 		}
-	case n.keyring != nil && n.keyring.Joined():
+	case r.Joined:
 		r.Voters = n.keyring.Roster().Voters
 	default:
 		for _, v := range n.Values.Voters() {

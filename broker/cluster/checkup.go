@@ -27,6 +27,7 @@ const (
 type checkup struct {
 	conduct       atomic.Pointer[sickness.Conduct] // nil before the first look
 	heard, survey atomic.Bool                      // a heartbeat was answered since the last look; the last answer
+	unanswered    atomic.Bool                      // no heartbeat was answered for a whole session before the last look
 }
 
 func (c *checkup) report() *sickness.Report {
@@ -42,6 +43,14 @@ func (c *checkup) ready() error {
 		return errors.New("the broker cannot do its work: " + conduct.Sick.Text())
 	}
 	return nil
+}
+
+// activeController is what this node tells clients. A store without a vote remembers its last leader for ever, so that the heartbeats keep trying.
+func (m *Member) activeController(votes bool) int32 {
+	if !votes && m.checkup.unanswered.Load() && !m.checkup.heard.Load() {
+		return -1
+	}
+	return m.store.Leader()
 }
 
 // examine collects the signs for sickness.Self, and acts on its decisions. It must never wait for a disk, a partition or another node.
@@ -65,6 +74,7 @@ func (m *Member) examine(b Broker, alone func() bool) {
 			Passed: pause, DiskHangs: dir != "", Doubts: b.Replication != nil && b.Replication.Unanswered(), Confirmed: b.Set.Current(),
 			Heard: unheard < m.Contact().Lasts, Survey: m.checkup.survey.Load(), Marked: me.Sick, Known: image.Revision(), Applied: applied.Revision(),
 		}
+		m.checkup.unanswered.Store(!signs.Heard)
 		signs.Probes, signs.StoreFails = probes.results()
 		c := self.Look(signs)
 		m.checkup.conduct.Store(&c)

@@ -134,6 +134,7 @@ func (j *Joinable) StartController(ctx context.Context, clusterID string) (*cont
 func (j *Joinable) clusterOptions() *controller.ClusterOptions {
 	o := j.Member.clusterOptions()
 	o.Dial, o.VoterProgress = j.dialers.brokers.Dead, j.seat.progress
+	o.Leader = func() int32 { return j.activeController(j.seat.voter.Load() != nil) }
 	return o
 }
 

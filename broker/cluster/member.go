@@ -70,7 +70,7 @@ func (m *Member) clusterOptions() *controller.ClusterOptions {
 	o := &controller.ClusterOptions{
 		SessionTimeout:  settings.SessionTimeout(v),
 		UncleanElection: config.UncleanLeaderElectionEnable.Of(v),
-		Leader:          m.store.Leader,
+		Leader:          func() int32 { return m.activeController(m.role != nil) },
 	}
 	if m.role != nil {
 		o.Dial = m.dialers.brokers.Dead

@@ -293,6 +293,5 @@ func (s *seat) progress(ctx context.Context) map[int32]int64 {
 		maps.DeleteFunc(progress, func(id int32, _ int64) bool { return !slices.Contains(voting, id) })
 		return progress
 	}
-	_, committed := s.store.Progress()
-	return map[int32]int64{s.store.Leader(): committed}
+	return map[int32]int64{s.controller.Leader(): 0} // stands for the progress that the caller has just read
 }

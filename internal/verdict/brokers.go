@@ -82,19 +82,16 @@ func (j *judge) giveUp(dead []int32) (advice string, commands []Command) {
 	if advice == "" || left == 0 || left+len(dead) < len(j.Nodes) { // the others may be about to return
 		return advice, commands
 	}
-	var wide []string
 	for _, t := range j.Topics {
 		if slices.ContainsFunc(t.Partitions, func(p *admin.Partition) bool { return p.Leader < 0 }) {
 			return advice, commands
 		}
-		if slices.ContainsFunc(t.Partitions, func(p *admin.Partition) bool { return len(p.Replicas) > left }) {
-			wide = append(wide, t.Name)
-		}
 	}
+	wide := j.widerThan(left)
 	if len(wide) == 0 {
 		return advice, commands
 	}
-	args := []string{"cluster", "move", "--off", commas(dead), "--replicas", fmt.Sprint(left), "--yes"}
+	args := keepFewer(dead, left)
 	if len(j.Moves) > 0 { // a partition has only one move at a time
 		stuck := slices.DeleteFunc(slices.Clone(j.Moves), func(m admin.Move) bool {
 			return !slices.ContainsFunc(dead, func(id int32) bool { return slices.Contains(m.To, id) && !slices.Contains(m.From, id) })

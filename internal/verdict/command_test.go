@@ -28,7 +28,7 @@ func TestAdvice(t *testing.T) {
 		want   string // besides start and wait
 	}{
 		"room":            {func(f f, p p) {}, "cluster drain 3 --yes"},
-		"too few brokers": {func(f f, p p) { p.Replicas = []int32{1, 2, 3} }, "cluster move --off 3 --replicas 2 --yes"},
+		"too few brokers": {func(f f, p p) { p.Replicas, p.ISR = []int32{1, 2, 3}, []int32{1, 2} }, "cluster move --off 3 --replicas 2 --yes"},
 		"Kafka":           {func(f f, p p) { f.Kafka, f.Reports = true, nil }, "cluster move --off 3 --yes; cluster controllers remove 3 --yes"},
 		"unknown quorum":  {func(f f, p p) { f.Quorum = nil }, ""},
 		"it runs":         {func(f f, p p) { f.Unready = map[int32]Readiness{3: {Reason: "fenced"}} }, "repair 3"},
@@ -42,14 +42,17 @@ func TestAdvice(t *testing.T) {
 		"awaited":         {func(f f, p p) { leaderless(f, p, Leaderless{}); f.Nodes[2].Port = -1 }, "cluster unregister 3 --yes"},
 		"all crashed":     {func(f f, p p) { leaderless(f, p, Leaderless{Electing: true}) }, "cluster unregister 3 --yes"},
 		"empty":           {func(f f, p p) { leaderless(f, p, Leaderless{Empty: true}) }, "cluster unregister 3 --yes"},
-		"just elected":    {func(f f, p p) { p.Leader = -1 }, ""},
+		"follower behind": {func(f f, p p) { p.Replicas = []int32{1, 2} }, "cluster drain 3 --yes; repair 2"},
+		"stuck drain": {func(f f, p p) { f.Health, _ = healthy(); f.Draining = []int32{3} },
+			"cluster drain 3 --cancel; cluster move --off 3 --replicas 2 --yes orders"},
+		"just elected": {func(f f, p p) { p.Leader = -1 }, ""},
 	} {
 		h, partition := healthy()
 		h.Nodes[2].State, h.Nodes[2].Replicas, h.Quorum.Voters[2].Missing, h.Quorum.Leader, h.Dirs = admin.Down, 1, true, 2, h.Dirs[:2]
 		partition.Replicas, partition.ISR = []int32{1, 3}, []int32{1}
 		facts := Facts{Health: h, Reports: make(map[int32]Report)}
 		for id := int32(1); id <= 2; id++ {
-			facts.Reports[id] = Report{Readiness: Readiness{Node: id}, Controller: 2, Joined: true}
+			facts.Reports[id] = Report{Readiness: Readiness{Node: id, Joined: true}, Controller: 2}
 		}
 		tt.change(&facts, partition)
 		var steps []string
@@ -63,6 +66,44 @@ func TestAdvice(t *testing.T) {
 			}
 		}
 		if got := strings.Join(slices.Compact(steps), "; "); got != tt.want {
+			t.Errorf("%s: the advice is %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+func TestAdviceWithoutMajority(t *testing.T) {
+	type nodes = map[int32]Readiness
+	empty, member := Readiness{Empty: true}, Readiness{Empty: true, Joined: true}
+	for name, tt := range map[string]struct {
+		voters  int32
+		running nodes
+		want    string
+	}{
+		"one of two is empty":    {2, nodes{1: empty, 2: {}}, "repair 1; [recover-quorum 2] on 2 without [1]"},
+		"one of three is empty":  {3, nodes{1: empty, 2: {}, 3: {}}, "repair 2; repair 3"},
+		"empty and stopped":      {3, nodes{1: empty, 2: {}}, "start 3; repair 1; [recover-quorum 2] on 2 without [1 3]"},
+		"a new cluster":          {3, nodes{1: empty, 2: empty}, "start 3"},
+		"the only voter is down": {1, nodes{2: member}, "start 1; [recover] on 2 without [1]"},
+		"the only voter pauses":  {1, nodes{1: empty, 2: member}, "repair 1; [recover] on 2 without [1]"},
+		"only a broker":          {1, nodes{2: empty}, "start 1"},
+	} {
+		f := Facts{Health: &admin.Health{Layout: new(admin.Layout), Quorum: &admin.Quorum{Leader: -1}}, Unready: tt.running}
+		for id := range tt.voters {
+			f.Quorum.Voters = append(f.Quorum.Voters, admin.Voter{ID: id + 1, Missing: true})
+		}
+		var steps []string
+		problem := Judge(f, time.Time{}).Problems[0]
+		if strings.Contains(problem.Remedy, "all nodes in -b") != strings.HasPrefix(tt.want, "start") {
+			t.Errorf("%s: only a silent voter can be one that was not asked, but the remedy is %q", name, problem.Remedy)
+		}
+		for _, c := range problem.Commands {
+			if c.StopAll {
+				steps = append(steps, fmt.Sprint(c.Args, " on ", c.Node, " without ", c.IfGone))
+			} else {
+				steps = append(steps, fmt.Sprint(c.Action, " ", c.Node))
+			}
+		}
+		if got := strings.Join(steps, "; "); got != tt.want {
 			t.Errorf("%s: the advice is %q, want %q", name, got, tt.want)
 		}
 	}

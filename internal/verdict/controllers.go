@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"blumfeld/admin"
@@ -25,31 +26,55 @@ func (j *judge) majority() {
 	if !j.Stale() {
 		return
 	}
-	var all, running, stopped []int32
+	var all, running, empty, stopped []int32
 	for _, v := range j.Quorum.Voters {
-		if all = append(all, v.ID); !v.Missing || j.runs(v.ID) {
+		switch all = append(all, v.ID); {
+		case j.Unready[v.ID].Empty: // only a majority can give it a vote again
+			empty = append(empty, v.ID)
+		case !v.Missing || j.runs(v.ID):
 			running = append(running, v.ID)
-		} else {
+		default:
 			stopped = append(stopped, v.ID)
 		}
 	}
 	advice, commands := "Start a majority of the controllers. Until then no leader or topic can change.", each(stopped, Start)
-	switch {
-	case 2*len(running) > len(all):
-		advice = "A majority of them runs. If they elect none within seconds, repair their disks or the network between them."
-		commands = append(commands, each(running, Repair)...)
-	case j.Kafka:
-	case len(running) == 0:
-		advice += " If that is impossible, see blumfeld recover-quorum; if no controller has its disk, blumfeld restore or recover."
-	default:
-		if len(running) > 1 {
-			advice += " Before a recovery, blumfeld recover-quorum without an id shows on each of them whose metadata is the newest."
-		}
-		c := RunStopped(running[0], "recover-quorum", fmt.Sprint(running[0])).ifGone(stopped...).losing()
+	if len(j.Nodes) == 0 && len(stopped) > 0 { // no seed could name the addresses of the others
+		advice = "First ask again with all nodes in -b: one that was not asked looks stopped. " + advice
+	}
+	if len(empty) > 0 && (len(running) > 0 || j.joined()) { // otherwise the cluster can be new
+		advice += fmt.Sprintf(" A controller without metadata (%s) counts as gone, unless you bring back its disk.", commas(empty))
+		commands = append(commands, each(empty, Repair)...)
+	}
+	continueOn := func(node int32, args ...string) {
+		c := RunStopped(node, args...).ifGone(only(all, func(id int32) bool { return !slices.Contains(running, id) })...).losing()
 		c.StopAll = true
 		commands = append(commands, c)
 	}
+	switch members := j.members(); {
+	case 2*len(running) > len(all):
+		advice = "A majority of them runs. If they elect none within seconds, repair their disks or the network between them."
+		commands = append(each(stopped, Start), each(running, Repair)...)
+	case j.Kafka:
+	case len(running) > 0:
+		if len(running) > 1 {
+			advice += " Before a recovery, blumfeld recover-quorum without an id shows on each of them whose metadata is the newest."
+		}
+		continueOn(running[0], "recover-quorum", fmt.Sprint(running[0]))
+	case len(members) > 0 && len(all) > 0:
+		advice += " If none has its disk, one broker rebuilds the metadata, and the others join it again. " +
+			"With a backup, use restore FILE instead of recover, which loses configurations, ACLs and users."
+		continueOn(members[0], "recover")
+	default:
+		advice += " If that is impossible, see blumfeld recover-quorum; if no controller has its disk, blumfeld restore or recover."
+	}
 	j.Problems.Add("no_quorum", "no active controller", named("controller ", all), advice, commands...)
+}
+
+// members returns the running nodes of a joined cluster. Each of them can become its only voter.
+func (j *judge) members() []int32 {
+	ids := slices.AppendSeq(slices.Collect(maps.Keys(j.Reports)), maps.Keys(j.Unready))
+	slices.Sort(ids)
+	return only(slices.Compact(ids), func(id int32) bool { return j.Reports[id].Joined || j.Unready[id].Joined })
 }
 
 // controllers judges the voters that the active controller does not hear from.

@@ -22,15 +22,16 @@ type Readiness struct {
 	Reason   string  `json:"reason"` // why it cannot serve clients; "": it can
 	Starting bool    `json:"starting"`
 	Voters   []int32 `json:"waits_for_majority_of,omitempty"`
+	Joined   bool    `json:"joined,omitempty"`
+	Empty    bool    `json:"no_metadata,omitempty"` // it has neither reached the metadata of its cluster, nor has it on its disk
 }
 
 // Report is what only a broker itself knows.
 type Report struct {
 	Readiness
 	ClusterID  string
-	Digest     uint64 // of its topics, leaders and replicas
-	Controller int32  // the active one; -1: it knows none
-	Joined     bool
+	Digest     uint64       // of its topics, leaders and replicas
+	Controller int32        // the active one; -1: it knows none
 	Leaderless []Leaderless // the partitions of its replicas
 	Verdict                 // on the broker's own parts
 }
@@ -64,6 +65,11 @@ func (f Facts) missingVoters() (ids []int32) {
 func (f Facts) joined() bool {
 	for _, r := range f.Reports {
 		return r.Joined
+	}
+	for _, r := range f.Unready {
+		if r.Joined {
+			return true
+		}
 	}
 	return f.Automatic // an older version tells no more than this default of a joined cluster
 }

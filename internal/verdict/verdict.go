@@ -79,6 +79,7 @@ func Judge(f Facts, now time.Time) Verdict {
 		gaps = append(gaps, "the leaders and replicas of all partitions")
 	} else {
 		j.partitions()
+		j.drains()
 		j.copies()
 		j.transactions(now)
 	}

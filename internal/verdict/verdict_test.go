@@ -49,7 +49,8 @@ func TestJudge(t *testing.T) {
 		{func(h h, p p) { p.ISR = p.ISR[:2] }, "under_replicated[orders-0]", ""},
 		{func(h h, p p) { p.Replicas, p.ISR = p.ISR[:1], p.ISR[:1] }, "", "single_copy[orders]"},
 		{func(h h, p p) { h.Nodes, p.Replicas, p.ISR = h.Nodes[:1], p.ISR[:1], p.ISR[:1] }, "", ""},
-		{func(h h, p p) { h.Draining = []int32{3} }, "", "draining[broker 3]"},
+		{func(h h, p p) { h.Draining, p.Replicas, p.ISR = []int32{3}, []int32{1, 3}, []int32{1, 3} }, "", "draining[broker 3]"},
+		{func(h h, p p) { h.Draining = []int32{3} }, "drain_stuck[broker 3]", "draining[broker 3]"},
 		{func(h h, p p) {
 			p.ISR, h.Automatic, h.Moves = p.ISR[:1], true, []admin.Move{{Place: p.Place(), From: p.ISR[:1], To: p.Replicas}}
 		}, "", "moving[orders-0]"},

@@ -41,7 +41,7 @@ func (b *Broker) Serve(_ context.Context, _ private.Call, rights private.Rights)
 
 func (b *Broker) report(sees Sees) verdict.Report {
 	image := b.Controller.Image()
-	r := verdict.Report{Readiness: b.Readiness(), ClusterID: image.ClusterID(), Controller: b.Controller.Leader(), Joined: image.Joined()}
+	r := verdict.Report{Readiness: b.Readiness(), ClusterID: image.ClusterID(), Controller: b.Controller.Leader()}
 	digest := fnv.New64a()
 	var failed []string
 	for t := range image.Topics() {
@@ -51,7 +51,7 @@ func (b *Broker) report(sees Sees) verdict.Report {
 		digest.Write(t.ID[:])
 		for i, p := range t.Partitions {
 			fmt.Fprintln(digest, p.Leader, p.LeaderEpoch, p.PartitionEpoch) // each change of the replicas raises the last
-			if p.Leader == r.Node && r.Reason == "" { // a disk that hangs can block the Set
+			if p.Leader == r.Node && r.Reason == "" {                       // a disk that hangs can block the Set
 				if _, err := b.Set.Get(t.Name, int32(i)); errors.Is(err, kerr.KafkaStorageError) {
 					failed = append(failed, fmt.Sprintf("%s-%d", t.Name, i))
 				}
