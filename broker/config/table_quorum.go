@@ -11,11 +11,11 @@ var (
 	_ = brokerKey[bool]("controller.quorum.auto.join.enable", "false", Rule{}, Low, ReadOnly,
 		"Whether a controller adds itself to the voters.", noEffect)
 	ControllerQuorumElectionTimeoutMs = brokerKey[int]("controller.quorum.election.timeout.ms", "1000", atLeast(0), High, ReadOnly,
-		"Replaces controller.quorum.fetch.timeout.ms if it is longer.")
+		"A time in milliseconds that replaces controller.quorum.fetch.timeout.ms if it is longer.")
 	_ = brokerKey[int]("controller.quorum.election.backoff.max.ms", "1000", atLeast(0), High, ReadOnly,
 		"The longest pause between two elections, in milliseconds.", noEffect)
 	ControllerQuorumFetchTimeoutMs = brokerKey[int]("controller.quorum.fetch.timeout.ms", "2000", atLeast(0), High, ReadOnly,
-		"How long the active controller may be silent, in milliseconds. The others elect a new one after one to two times as long, or at once if its process has ended. Values count as at least 375 and at most 50000.")
+		"How long the active controller may be silent, in milliseconds. The others elect a new one after one to two times as long, or at once if its process has ended. It is kept between 375 and 50000.")
 	_ = brokerKey[int]("controller.quorum.fetch.max.bytes", "1048576", atLeast(1), Low, ReadOnly,
 		"The maximum size of a controller's fetch of metadata, in bytes.", noEffect)
 	_ = brokerKey[int]("controller.quorum.fetch.snapshot.max.bytes", "1048576", atLeast(1), Low, ReadOnly,

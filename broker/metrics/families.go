@@ -46,11 +46,16 @@ type series struct {
 	to   chan<- prometheus.Metric
 	desc *prometheus.Desc
 	kind kind
+
+	hideZero bool
 }
 
 func (s series) add(value int64, labels ...string) { s.addFloat(float64(value), labels...) }
 
 func (s series) addFloat(value float64, labels ...string) {
+	if s.hideZero && value == 0 {
+		return
+	}
 	t := prometheus.GaugeValue
 	if s.kind == isCounter {
 		t = prometheus.CounterValue

@@ -70,7 +70,7 @@ func (m Collector) Collect(out chan<- prometheus.Metric) {
 	}
 	for _, f := range list {
 		if !slices.Contains(f.labels, "partition") || m.EachPartition {
-			f.read(s, series{out, prometheus.NewDesc(prefix+f.name, f.help, f.labels, nil), f.kind})
+			f.read(s, series{to: out, desc: prometheus.NewDesc(prefix+f.name, f.help, f.labels, nil), kind: f.kind})
 		}
 	}
 }

@@ -40,14 +40,13 @@ func problems(s *snapshot, out series) {
 	}
 }
 
-// whileCurrent leaves a metric out while nobody keeps this node's metadata true, because an old 0 would look like health.
+// whileCurrent leaves a 0 out while nobody keeps this node's metadata true: it would look like health. Other values stay, and so do their alerts.
 func whileCurrent(f family) family {
 	read := f.read
-	f.help += " Missing while this node knows no active controller."
+	f.help += " A 0 is left out while this node knows no active controller."
 	f.read = func(s *snapshot, out series) {
-		if s.active >= 0 {
-			read(s, out)
-		}
+		out.hideZero = s.active < 0
+		read(s, out)
 	}
 	return f
 }

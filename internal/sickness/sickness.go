@@ -2,7 +2,7 @@
 // [Judge] decides for the active controller which brokers hand their work over. The package must not know clocks, connections, files or
 // partitions.
 //
-// A sick broker is not fenced. It keeps each partition that no healthy broker has completely, so a wrong decision costs only a change of leaders.
+// A sick broker is not fenced. It keeps each partition that no healthy broker has completely, so a wrong decision costs no committed record.
 package sickness
 
 // Kind says why a broker cannot do its work. It is stored and sent as text. The zero value means healthy.

@@ -78,5 +78,11 @@ func TestUnknownIsNotShownAsWell(t *testing.T) {
 		check("/console/", "no active controller", "All replicas are in sync")
 		check("/console/partitions?name=orders", "waits for a majority", "0 records")
 		check("/metrics", `blumfeld_cluster_problems{kind="no_quorum"} 3`, "blumfeld_cluster_offline_partitions")
+
+		c.Start(1)
+		const fenced = `blumfeld_cluster_broker_fenced{broker="3"} 1`
+		check("/metrics", fenced, "no_quorum")
+		c.Killed(1)
+		check("/metrics", fenced, `blumfeld_cluster_broker_fenced{broker="1"}`)
 	})
 }
