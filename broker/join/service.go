@@ -143,11 +143,8 @@ func (s *Service) join(ctx context.Context, in request, client *x509.Certificate
 	return out, err
 }
 
+// checkSecret also proves that a majority works. A voter that joins again sets its metadata aside, and its admission may need no write.
 func (s *Service) checkSecret(ctx context.Context, secret string) error {
-	hash := hashOf(secret)
-	if s.Secret.shared && subtle.ConstantTimeCompare([]byte(hash), []byte(hashOf(s.Secret.secret))) == 1 {
-		return nil
-	}
 	c := s.Controller()
 	if c == nil {
 		return errStarting
@@ -155,6 +152,10 @@ func (s *Service) checkSecret(ctx context.Context, secret string) error {
 	image, err := c.Sync(ctx)
 	if err != nil {
 		return errStarting
+	}
+	hash := hashOf(secret)
+	if s.Secret.shared && subtle.ConstantTimeCompare([]byte(hash), []byte(hashOf(s.Secret.secret))) == 1 {
+		return nil
 	}
 	switch expires, known := image.JoinTokens().Get(hash); {
 	case known == 0:

@@ -112,6 +112,28 @@ func TestVoterWithDamagedKeysJoinsAgain(t *testing.T) {
 	})
 }
 
+func TestVoterKeepsItsMetadataWithoutAMajority(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := withOnlyReplica(t)
+		for i := range 3 {
+			c.Stop(i)
+			c.share(i, sharedSecret)
+			c.run(i)
+		}
+		c.Killed(1, 2)
+		disk := c.node[2].disk
+		c.Check(vfs.WriteFileAtomic(disk, dataDir+"/cluster", dataDir+"/cluster/node.json", []byte("damaged")))
+		c.launch(2)
+		wait.Pass(20 * time.Second)
+		if _, err := disk.Stat(dataDir + "/__cluster_metadata-0"); err != nil {
+			t.Fatal(err)
+		}
+		c.run(1)
+		c.awaitVoters(1, 2, 3)
+		c.check()
+	})
+}
+
 // recoverInto gives a stopped node new metadata from its logs.
 func (c *nodes) recoverInto(i int, data *store.Mem) {
 	c.T.Helper()
