@@ -8,7 +8,7 @@ import (
 )
 
 // thinkTime is how long the operator lets a remedy work, before repeating it or taking a harsher one.
-const thinkTime = 10 * time.Second
+const thinkTime = 7 * time.Second
 
 // adviser is the operator during a check. It knows which machines are gone, and otherwise does what it is told.
 type adviser struct {

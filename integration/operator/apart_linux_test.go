@@ -17,6 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"blumfeld/integration/namespace"
 	"blumfeld/integration/process"
 )
@@ -118,6 +120,12 @@ func (o *outcome) spawn(ctx context.Context, binary, released string) (err error
 	// With one thread and fewer collections, the many small processes need much less CPU.
 	cmd.Env = []string{jobVariable + "=" + string(text), "PATH=" + os.Getenv("PATH"), "HOME=" + disks, "GOMAXPROCS=1", "GOGC=300"}
 	cmd.SysProcAttr, cmd.Stderr = namespace.ForSite(), journal
+	// The processes inherit the slack of this thread's timers. Go's runtime then wakes up far less often.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	if err := unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(3*time.Millisecond), 0, 0, 0); err != nil {
+		return err
+	}
 	began := time.Now()
 	out, err := cmd.Output()
 	if err != nil {

@@ -46,7 +46,7 @@ type Result struct {
 const (
 	shortRound = 2 * time.Second  // of the load
 	longRound  = 10 * time.Second // while the status is well
-	startTime  = 8 * time.Second  // a node without a majority never gets ready
+	startTime  = 6 * time.Second  // a node without a majority never gets ready
 	recipeTime = 30 * time.Second // for one step of a recipe
 )
 
@@ -137,15 +137,18 @@ func (w *world) take(step Step) {
 		err = a.do(w, step.Topic, nodes)
 	default:
 		acting, done := context.WithCancel(w.ctx)
+		writing, giveUp := context.WithCancel(w.ctx)
+		defer giveUp()
 		var clients sync.WaitGroup
 		targets := w.targets()
 		clients.Go(func() {
 			for more := true; more; more = pause(acting, time.Second) {
-				_, _ = w.load.round(w.ctx, targets, shortRound) // the ledger has what counts
+				_, _ = w.load.round(writing, targets, shortRound) // the ledger has what counts
 			}
 		})
 		err = a.do(w, step.Topic, nodes)
 		done()
+		defer time.AfterFunc(shortRound/8, giveUp).Stop() // new clients find the way faster
 		clients.Wait()
 		w.receipts = nil
 		w.restartClones()
@@ -153,7 +156,7 @@ func (w *world) take(step Step) {
 			_ = w.round(shortRound)
 		}
 		if len(w.targets()) > 0 {
-			_ = w.retry(2*shortRound, func() error { return w.round(shortRound) })
+			_ = w.retry(shortRound*5/4, func() error { return w.round(shortRound) })
 		}
 	}
 	if err != nil {
