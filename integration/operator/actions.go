@@ -81,7 +81,7 @@ func actions() []action {
 		{usage: "empty NODE", weight: 2, do: each((*world).empty),
 			pick: func(p *plan) bool { return len(p.members) > 1 && p.harm(p.members) && p.into(&p.down) }},
 		// The node loses its disk, and starts without --join.
-		{usage: "reinstall NODE", weight: 1, do: each((*world).reinstall),
+		{usage: "reinstall NODE", weight: 1, lasts: 3 * time.Second, do: each((*world).reinstall),
 			pick: func(p *plan) bool { return !p.Static && len(p.up()) > 2 && p.harm(p.members[:1]) && set(&p.due, true) }},
 		// The machine never returns.
 		{usage: "lose NODE", weight: 1, do: each((*world).lose),

@@ -109,6 +109,10 @@ func (a *adviser) revive(nodes ...*node) {
 	for _, n := range nodes {
 		if words := n.lastWords(); words != "" {
 			a.logf("%v has ended: %s", n, words)
+			if strings.Contains(words, "give it another directory") && n.reinstalled { // no peer has called it in time
+				a.Advice = append(a.Advice, "last words: another directory")
+				a.must(a.empty(n))
+			}
 			if strings.Contains(words, "--join") || strings.Contains(words, "token") {
 				a.Advice = append(a.Advice, "last words: join")
 				_ = a.join(n)

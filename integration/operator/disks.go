@@ -69,7 +69,7 @@ func (w *world) lose(n *node) error {
 
 func (w *world) reinstall(n *node) error {
 	w.must(w.empty(n))
-	n.outside = true
+	n.outside, n.reinstalled = true, true
 	w.launch(n)
 	_ = w.await(n) // it should refuse to serve
 	return nil

@@ -26,12 +26,13 @@ type node struct {
 	earlier  string       // the output of its earlier processes
 	thaw     func() error // set while its disk hangs
 
-	original *node // of a clone
-	outside  bool  // a clone, or reinstalled: the operator does not take it for a part of the cluster
-	forced   bool  // the operator has made it a second cluster
-	stale    bool  // it or its cluster has begun anew, so it must join again
-	draining bool
-	gone     bool // for good
+	original    *node // of a clone
+	outside     bool  // a clone, or reinstalled: the operator does not take it for a part of the cluster
+	forced      bool  // the operator has made it a second cluster
+	stale       bool  // it or its cluster has begun anew, so it must join again
+	reinstalled bool
+	draining    bool
+	gone        bool // for good
 }
 
 func (n *node) String() string {
