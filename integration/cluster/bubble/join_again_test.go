@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -121,12 +122,13 @@ func TestVoterKeepsItsMetadataWithoutAMajority(t *testing.T) {
 			c.run(i)
 		}
 		c.Killed(1, 2)
+		wait.Pass(10 * time.Second) // the last voter notices it
 		disk := c.node[2].disk
 		c.Check(vfs.WriteFileAtomic(disk, dataDir+"/cluster", dataDir+"/cluster/node.json", []byte("damaged")))
 		c.launch(2)
 		wait.Pass(20 * time.Second)
-		if _, err := disk.Stat(dataDir + "/__cluster_metadata-0"); err != nil {
-			t.Fatal(err)
+		if log := c.node[2].log.String(); !strings.Contains(log, "cannot join yet") || strings.Contains(log, "sets its stale files aside") {
+			t.Fatalf("the voter does not wait with its files:\n%s", log)
 		}
 		c.run(1)
 		c.awaitVoters(1, 2, 3)
