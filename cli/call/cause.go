@@ -83,7 +83,9 @@ func (c *Call) Survey(ctx context.Context, a *admin.Client, read func(context.Co
 	})
 	h, err := read(reading)
 	if stop(); err == nil {
-		return survey.Complete(ctx, a, h, c.Dial), nil
+		f := survey.Complete(ctx, a, h, c.Dial)
+		survey.CheckSeeds(ctx, &f, c.Dial, seeds)
+		return f, nil
 	}
 	if waiting == nil && errors.Is(err, os.ErrDeadlineExceeded) { // --timeout can be shorter than `silence`
 		if f, ok := survey.Waiting(ctx, c.Dial, seeds); ok {

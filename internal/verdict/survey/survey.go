@@ -47,11 +47,16 @@ func Complete(ctx context.Context, a *admin.Client, h *admin.Health, dial Dial) 
 			f.Unready[id] = r.Readiness
 		}
 	}
+	var probed []verdict.Readiness
 	for i, r := range probeAll(ctx, dial, addresses) {
-		if r != nil && r.Node == fenced[i] && r.Reason != "" {
+		if r == nil || r.Node != fenced[i] {
+			continue
+		}
+		if probed = append(probed, *r); r.Reason != "" {
 			f.Unready[r.Node] = *r
 		}
 	}
+	noteSingles(&f, probed)
 	if !f.Stale() {
 		f.Differing = differing(ctx, f.Reports, func() map[int32]verdict.Report {
 			again, _ := reports(ctx, a, up)
