@@ -12,7 +12,8 @@ import (
 // A first node with a copy of its disk from before the first join runs alone, and has no keys to verify the calls of the others. Only a client
 // that asks both sides can notice it.
 
-const runsAlone = "it has forgotten its cluster, and takes writes as a single node: stop it, and bring back its newest disk or let it join again"
+const runsAlone = "it has forgotten its cluster, and takes writes as a single node: stop it, and bring back its newest disk, " +
+	"or let it join with its id and another directory"
 
 // noteSingles judges the members that are ready as single nodes. `probed` has the answers of fenced brokers.
 func noteSingles(f *verdict.Facts, probed []verdict.Readiness) {
