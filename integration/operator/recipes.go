@@ -85,6 +85,11 @@ func (w *world) rebuild(first *node, command ...string) error {
 
 // gather has the steps after restore or recover.
 func (w *world) gather(first *node) {
+	if w.script.Setup.Static {
+		for _, n := range w.nodes[:staticVoters] {
+			n.gone = false // each listed controller must start, if only on a new machine
+		}
+	}
 	for _, n := range w.members() {
 		switch n.stale = n != first; {
 		case n == first:
