@@ -2,6 +2,7 @@ package broker
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -15,6 +16,7 @@ import (
 
 	"blumfeld/broker/cluster"
 	"blumfeld/broker/config"
+	"blumfeld/broker/inventory"
 	"blumfeld/broker/join"
 	"blumfeld/broker/logdirs"
 	"blumfeld/broker/network"
@@ -146,8 +148,9 @@ func ownerOfLogs(c Config) (clusterID string, nodeID int32) {
 	for _, dir := range c.Values.LogDirs() {
 		text, _ := vfs.ReadFile(c.FS, filepath.Join(dir, "meta.properties"), 64<<10) // the start reports what is wrong with it
 		p, _ := config.ReadProperties(bytes.NewReader(text))
-		if id, err := strconv.ParseInt(p[config.NodeID.Name()], 10, 32); err == nil && p["cluster.id"] != "" {
-			return p["cluster.id"], int32(id)
+		owner := cmp.Or(p["cluster.id"], inventory.Owner(c.FS, dir))
+		if id, err := strconv.ParseInt(p[config.NodeID.Name()], 10, 32); err == nil && owner != "" {
+			return owner, int32(id)
 		}
 	}
 	return "", -1

@@ -173,7 +173,13 @@ func (v *Inventory) settle(s *survey, image *metadata.Image) error {
 		if unresolved || offline {
 			count = max(count, d.count)
 		}
-		if d.offline() || unresolved && d.ClusterID() == "" {
+		if d.offline() {
+			continue
+		}
+		if unresolved && d.ClusterID() == "" {
+			if err := d.write(ownerFile, []byte(image.ClusterID())); err != nil {
+				return err
+			}
 			continue
 		}
 		if d.count != count {

@@ -57,7 +57,7 @@ func (o Options) rebuild(ctx context.Context, clusterID string, out io.Writer, f
 	if err := fill(ctx, n); err != nil {
 		return err
 	}
-	if err := n.startController(ctx, n.dirs.ClusterID()); err != nil {
+	if err := n.startController(ctx, cmp.Or(n.dirs.ClusterID(), n.dirs.Inventory.Owner())); err != nil {
 		return err
 	}
 	if err := n.dirs.CheckClusterID(n.controller.Image().ClusterID(), true); err != nil {
