@@ -76,7 +76,8 @@ func (s *Store) checkCluster(ctx context.Context) error {
 			continue
 		}
 		if a.Origin.Cluster != me.Origin.Cluster {
-			return fmt.Errorf("metadata store: the directory %s belongs to another cluster than the running voter %s", p.dir, v)
+			return fmt.Errorf("metadata store: the directory %s belongs to another cluster than the running voter %s; "+
+				"if it is a copy from before a restore, run `blumfeld reset-metadata --replace`", p.dir, v)
 		}
 		var removed bool
 		if p.call(ctx, askTimeout, v.PeerURL+removedPath+s.server.MemberID().String(), nil, &removed) == nil && removed {

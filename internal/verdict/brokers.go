@@ -45,15 +45,23 @@ func (j *judge) brokers() {
 // unready judges the nodes that say themselves that they cannot serve.
 func (j *judge) unready() {
 	var subjects []string
-	var commands []Command
+	var commands, joins []Command
 	for _, id := range slices.Sorted(maps.Keys(j.Unready)) {
 		r := j.Unready[id]
 		subjects = append(subjects, fmt.Sprintf("node %d (%s)", id, r.Reason))
 		if waits := len(r.Voters) > 0; waits && !j.Stale() || !waits && !r.Starting {
 			commands = append(commands, Repair(id))
 		}
+		// The others have a majority, so its keys may be outdated or gone.
+		if j.joined() && !j.Stale() && (r.Starting && len(r.Voters) > 0 || !r.Starting && r.Empty && !r.Joined) {
+			joins = append(joins, join(id))
+		}
 	}
-	j.Problems.Add("broker_not_ready", "runs, but does not serve", subjects, "It serves when this cause has ended. See its log.", append(commands, Wait())...)
+	advice := "It serves when this cause has ended. See its log."
+	if len(joins) > 0 {
+		advice += " If its disk is older than a restore or than the cluster, restart it with --join and a new token."
+	}
+	j.Problems.Add("broker_not_ready", "runs, but does not serve", subjects, advice, append(append(commands, Wait()), joins...)...)
 }
 
 func unregister(id int32) Command {

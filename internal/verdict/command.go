@@ -26,6 +26,9 @@ func Start(node int32) Command { return command("start", node) }
 // Restart stops a node and starts it.
 func Restart(node int32) Command { return command("restart", node) }
 
+// join restarts a node with --join and a new token. A member whose keys are valid ignores them.
+func join(node int32) Command { return command("join", node) }
+
 // Repair stands for work on the disk or the network of a node.
 func Repair(node int32) Command { return command("repair", node) }
 
