@@ -41,7 +41,7 @@ func (a *adviser) follow(s status) {
 	for _, f := range s.Problems {
 		for _, c := range f.Commands {
 			switch n := a.member(c.Node); {
-			case c.Action == "wait" || c.Action != "run" && n == nil || slices.ContainsFunc(c.IfGone, a.mayReturn):
+			case c.Action == "wait" || c.Action != "run" && n == nil || slices.ContainsFunc(c.IfGone, func(id int) bool { return a.mayReturn(id, c) }):
 			case c.Action == "start":
 				stopped = append(except(stopped, n), n)
 			case c.Action == "repair":
@@ -96,10 +96,11 @@ func (a *adviser) member(id int) *node {
 	return nil
 }
 
-// mayReturn is false for a machine that is gone, and for one with an empty disk that does not get ready.
-func (a *adviser) mayReturn(id int) bool {
+// mayReturn is false for a machine that is gone. For a recovery of the metadata it is also false for a node whose disk was replaced, and which
+// does not find its way back.
+func (a *adviser) mayReturn(id int, c command) bool {
 	n := a.member(id)
-	return n != nil && (n.ready() || len(a.holdings(n)) > 0 || time.Since(a.since) < recipeTime)
+	return n != nil && !(c.StopAll && n.replaced && (!n.ready() || n.forced) && time.Since(a.began) > 3*thinkTime)
 }
 
 // revive starts the nodes that do not run. If one has ended with a remedy, it follows that.
@@ -109,11 +110,14 @@ func (a *adviser) revive(nodes ...*node) {
 	for _, n := range nodes {
 		if words := n.lastWords(); words != "" {
 			a.logf("%v has ended: %s", n, words)
-			if strings.Contains(words, "give it another directory") && n.reinstalled { // no peer has called it in time
+			if strings.Contains(words, "give it another directory") && n.reinstalled { // it has run alone
 				a.Advice = append(a.Advice, "last words: another directory")
 				a.must(a.empty(n))
 			}
-			if strings.Contains(words, "--join") || strings.Contains(words, "token") {
+			if strings.Contains(words, "blumfeld reset-metadata --replace") {
+				a.Advice = append(a.Advice, "last words: reset-metadata")
+				_, _ = a.runOn(n, "reset-metadata", "--replace")
+			} else if strings.Contains(words, "--join") || strings.Contains(words, "token") {
 				a.Advice = append(a.Advice, "last words: join")
 				_ = a.join(n)
 			}
@@ -138,6 +142,10 @@ func (a *adviser) carryOut(f finding, c command) {
 		err = a.ask(c.Args...)
 	case "restart":
 		a.stopAll(n)
+		err = a.start(n)
+	case "join":
+		a.stopAll(n)
+		n.stale = true
 		err = a.start(n)
 	case "run_stopped":
 		if c.StopAll {

@@ -106,7 +106,7 @@ func (w *world) serves() (*reading, error) {
 func (w *world) audit(s status, r *reading) {
 	var told string
 	for _, n := range w.members() {
-		told += n.output()
+		told, n.replaced = told+n.output(), false
 	}
 	var err error
 	w.Fates, err = w.load.audit(r.served, w.holdings(w.members()...), func(folder string) bool {

@@ -44,7 +44,7 @@ func (w *world) runOn(n *node, args ...string) (out string, err error) {
 // query runs a command for the cluster.
 func (w *world) query(args ...string) (string, error) {
 	const login = "client/client.properties"
-	nodes := filter(w.members(), func(n *node) bool { return n.running() && (!w.secure || n.has(login)) })
+	nodes := filter(w.members(), func(n *node) bool { return n.running() && !n.forced && (!w.secure || n.has(login)) })
 	if len(nodes) == 0 {
 		return "", errors.New("no node runs")
 	}

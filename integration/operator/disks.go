@@ -48,6 +48,7 @@ func (n *node) files() string {
 func (w *world) replaceDisk(n *node, with string) error {
 	err := w.kill(n)
 	had := w.holdings(n)
+	n.replaced = true
 	w.must(os.RemoveAll(n.path()))
 	if with != "" {
 		w.must(copyFolder(with, n.path()))
@@ -55,7 +56,7 @@ func (w *world) replaceDisk(n *node, with string) error {
 	left := w.holdings(filter(w.nodes, func(n *node) bool { return !n.gone })...)
 	w.load.destroyed(had, left)
 	for number := range had {
-		w.lostLast = w.lostLast || !n.forced && len(left[number]) == 0
+		w.lostLast = w.lostLast || !(n.forced && n.outside) && len(left[number]) == 0
 	}
 	return err
 }
@@ -81,7 +82,13 @@ func (w *world) putBack(n *node) error {
 	if _, err := os.Stat(n.disk + "-copy"); err != nil {
 		return err
 	}
-	return errors.Join(w.stop(n), w.replaceDisk(n, n.disk+"-copy"), w.start(n))
+	err := errors.Join(w.stop(n), w.replaceDisk(n, n.disk+"-copy"))
+	// A disk from before the first join is a single node, which cannot verify the calls of the others. Law (b) does not hold for it.
+	if !w.script.Setup.Static && len(w.members()) > 1 && !n.blank() && !n.has("cluster/node.json") {
+		n.forced = slices.ContainsFunc(w.members(), func(m *node) bool { return m.has("cluster/node.json") })
+		n.reinstalled = n.forced
+	}
+	return errors.Join(err, w.start(n))
 }
 
 // snapshot copies the files that a node has at one moment.

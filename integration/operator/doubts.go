@@ -32,7 +32,12 @@ func (d doubts) judge(h *txncheck.History) error {
 func lacksMarker(h *txncheck.History, txn int) bool {
 	for _, log := range h.Log {
 		i := slices.IndexFunc(log, func(e txncheck.Entry) bool { return e.Control == txncheck.NoControl && e.Txn == txn })
-		if i >= 0 && i+1 < len(log) && log[i+1].Control == txncheck.NoControl {
+		if i < 0 || i+1 == len(log) {
+			continue
+		}
+		// If the log has also lost the next record, the marker can be that of a later transaction.
+		gap := !slices.ContainsFunc(log, func(e txncheck.Entry) bool { return e.Txn == txn+1 })
+		if gap || log[i+1].Control == txncheck.NoControl {
 			return true
 		}
 	}

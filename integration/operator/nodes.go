@@ -31,6 +31,7 @@ type node struct {
 	forced      bool  // the operator has made it a second cluster
 	stale       bool  // it or its cluster has begun anew, so it must join again
 	reinstalled bool
+	replaced    bool // its disk, since the last check
 	draining    bool
 	gone        bool // for good
 }
@@ -206,8 +207,9 @@ func (w *world) start(nodes ...*node) (err error) {
 }
 
 func (w *world) join(n *node) error {
-	for _, host := range filter(w.members(), func(m *node) bool { return m.ready() && m.thaw == nil }) {
+	for _, host := range filter(w.members(), func(m *node) bool { return m.ready() && !m.forced && m.thaw == nil }) {
 		if token, err := w.runOn(host, "token"); err == nil {
+			n.forced = false
 			file := n.disk + "-token"
 			w.must(os.WriteFile(file, []byte(token), 0o600))
 			w.launch(n, "--join", w.address(host, brokerPort), "--token-file", file)

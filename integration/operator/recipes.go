@@ -99,6 +99,7 @@ func (w *world) gather(first *node) {
 			_, _ = w.runOn(n, "reset-metadata", "--replace") // what fails here shows in the next check
 		}
 	}
+	first.forced = false
 	w.launch(first)
 	if !w.script.Setup.Static {
 		_ = w.await(first)
