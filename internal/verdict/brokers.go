@@ -25,7 +25,8 @@ func (j *judge) brokers() {
 
 	ids = j.nodes(func(n *admin.Node) bool { return n.State == admin.Silent && !j.runs(n.ID) })
 	j.Problems.Add("broker_silent", "registered, but no answer", named("broker ", ids),
-		"It has died, it hangs, or this machine cannot reach its advertised.listeners.", append(each(ids, Start), each(ids, Repair)...)...)
+		"It has died, it hangs, or this machine cannot reach its advertised.listeners.",
+		slices.Concat(each(ids, Start), each(ids, Repair), each(ids, Restart))...) // a start also fetches the cluster's files for --secure
 
 	j.unready()
 
