@@ -110,7 +110,10 @@ func (a *adviser) revive(nodes ...*node) {
 	for _, n := range nodes {
 		if words := n.lastWords(); words != "" {
 			a.logf("%v has ended: %s", n, words)
-			if strings.Contains(words, "give it another directory") && n.reinstalled { // it has run alone
+			if strings.Contains(words, "cannot join") && a.repair(n) { // it has named the connection that fails
+				a.since, a.Advice = time.Now(), append(a.Advice, "last words: repair")
+			}
+			if strings.Contains(words, "another directory") && n.reinstalled { // it has run alone
 				a.Advice = append(a.Advice, "last words: another directory")
 				a.must(a.empty(n))
 			}

@@ -42,17 +42,24 @@ func (w *world) runOn(n *node, args ...string) (out string, err error) {
 }
 
 // query runs a command for the cluster.
-func (w *world) query(args ...string) (string, error) {
+func (w *world) query(args ...string) (out string, err error) {
 	const login = "client/client.properties"
 	nodes := filter(w.members(), func(n *node) bool { return n.running() && !n.forced && (!w.secure || n.has(login)) })
 	if len(nodes) == 0 {
 		return "", errors.New("no node runs")
 	}
 	flags := []string{"-b", w.addresses(nodes), "--timeout", "5s"}
-	if w.secure {
-		flags = append(flags, "--command-config", nodes[0].path(login))
+	if !w.secure {
+		return w.run("", w.Binary, args, flags)
 	}
-	return w.run("", w.Binary, args, flags)
+	for _, n := range nodes { // the load demands that the file of each node works
+		const loginFailed = 6
+		out, err = w.run("", w.Binary, args, append(flags, "--command-config", n.path(login)))
+		if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != loginFailed {
+			break
+		}
+	}
+	return out, err
 }
 
 func (w *world) ask(args ...string) error {

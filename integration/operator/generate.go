@@ -23,7 +23,8 @@ type plan struct {
 	due                                bool // the next step is a check
 }
 
-// Generate returns the history of a seed.
+// Generate returns the history of a seed. Between two checks it destroys, clones or drains only one node, except in recover-quorum. While a node
+// has the released version, it uses only everyday actions.
 func Generate(seed uint64) Script {
 	r := rand.New(rand.NewPCG(seed, 0))
 	setup := Setup{Nodes: []int{1, 2, 3, 3, 3, 4, 4, 5}[r.IntN(8)], Released: r.IntN(6) == 0}
