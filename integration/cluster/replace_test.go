@@ -5,7 +5,7 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -95,29 +95,15 @@ func replaceController(t *testing.T, c *nodes) {
 	c.AwaitInSync(cl, topic)
 }
 
-// returnRemoved starts a removed controller again. With its old disk it must end, and print one line. If the node is a broker too, it then
-// returns as a broker. Otherwise it returns as a new controller with an empty disk.
+// returnRemoved starts a removed controller with its old disk. If the node is a broker too, it returns as a broker. Otherwise it sets its
+// metadata aside, and waits until it is added again.
 func (c *nodes) returnRemoved(i int, to *kgo.Broker) {
 	c.T.Helper()
-	ctx, cancel := context.WithTimeout(c.T.Context(), wait.Limit)
-	defer cancel()
-	old := c.options[i]
-	old.Args = append(slices.Clone(old.Args), "--log-level", "error")
-	exit, err := process.Run(ctx, old)
-	if err != nil {
-		c.T.Fatal(err)
-	}
-	if exit.Code != 1 || strings.Count(exit.Stderr, "\n") != 1 || !strings.Contains(exit.Stderr, "a request has removed this controller") {
-		c.T.Errorf("the removed controller ends with exit code %d and the text %q", exit.Code, exit.Stderr)
-	}
 	o := &c.options[i]
 	if listeners := "listeners=PLAINTEXT://" + o.Addr(); i < 3 {
 		o.Args = append(o.Args, "--override", listeners, "--override", "process.roles=broker")
 		c.Start(i)
 		return
-	}
-	if err := os.RemoveAll(o.Dir); err != nil {
-		c.T.Fatal(err)
 	}
 	ready := make(chan struct{})
 	go func() {
@@ -126,6 +112,9 @@ func (c *nodes) returnRemoved(i int, to *kgo.Broker) {
 	}()
 	c.addWhenReady(to, i)
 	<-ready
+	if kept, _ := filepath.Glob(filepath.Join(o.Dir, "__cluster_metadata-0", "member-old-*")); len(kept) != 1 {
+		c.T.Errorf("the old metadata is in %q, want one folder", kept)
+	}
 }
 
 // addWhenReady adds a controller as soon as its process answers.
