@@ -52,6 +52,11 @@ func (d *Dirs) ClusterID() string {
 
 // CheckClusterID returns an error if a directory belongs to another cluster. With `name` it also gives new directories the id.
 func (d *Dirs) CheckClusterID(id string, name bool) error {
+	if d.ClusterID() == "" && d.Inventory != nil {
+		if owner := d.Inventory.Owner(); owner != "" && owner != id {
+			return fmt.Errorf("the log directories belong to cluster %s, but the metadata to cluster %s", owner, id)
+		}
+	}
 	for _, dir := range d.All {
 		if !name && dir.ClusterID() == "" {
 			continue
