@@ -85,6 +85,7 @@ func (c *Call) Survey(ctx context.Context, a *admin.Client, read func(context.Co
 	if stop(); err == nil {
 		f := survey.Complete(ctx, a, h, c.Dial)
 		survey.CheckSeeds(ctx, &f, c.Dial, seeds)
+		survey.FindMoved(ctx, &f, c.Dial, seeds)
 		return f, nil
 	}
 	if waiting == nil && errors.Is(err, os.ErrDeadlineExceeded) { // --timeout can be shorter than `silence`

@@ -55,8 +55,12 @@ func nextStep(me answer, answers map[int32]answer) (do action, from answer, err 
 		case !slices.Equal(a.Voters, me.Voters) && max(a.Revision, me.Revision) > 0:
 			continue // this node or the voter has not learned the newest list yet
 		case !slices.Equal(a.Voters, me.Voters):
-			return idle, a, fmt.Errorf("metadata store: the lists of voters differ: node %d has %s, node %d has %s",
-				me.NodeID, describe(me.Voters), a.NodeID, describe(a.Voters))
+			var advice string
+			if a.Origin != nil && !me.Single && listed(a.Voters, me.NodeID) && voterOf(a.Voters, me.NodeID) != voterOf(me.Voters, me.NodeID) {
+				advice = adviceForMoved(me.NodeID)
+			}
+			return idle, a, fmt.Errorf("metadata store: the lists of voters differ: node %d has %s, node %d has %s%s",
+				me.NodeID, describe(me.Voters), a.NodeID, describe(a.Voters), advice)
 		case me.Single && v.NodeID != me.NodeID && (a.Single || a.Origin != nil):
 			return idle, a, fmt.Errorf("metadata store: the disk of node %d holds the metadata of a single node, so the other voters need empty disks, but voter %s has metadata too",
 				me.NodeID, v)
@@ -102,6 +106,11 @@ func nextStep(me answer, answers map[int32]answer) (do action, from answer, err 
 		return found, answer{}, nil
 	}
 	return idle, answer{}, nil
+}
+
+// adviceForMoved is for an empty disk at another address than the listed one. Only its old disk could prove that it is this voter.
+func adviceForMoved(id int32) string {
+	return fmt.Sprintf("; if this node has lost its disk and has a new address, run `blumfeld cluster controllers remove %d`, and add it again while it runs", id)
 }
 
 // errOtherProcess means that the listed address of this voter belongs to another process.

@@ -400,7 +400,11 @@ func (p *peers) tryEnter(ctx context.Context, me answer) (from *origin, reason s
 		from = new(origin)
 		v := voterOf(me.Voters, other.NodeID)
 		if err := p.call(ctx, joinTimeout, v.PeerURL+joinPath, joinRequest{NodeID: p.nodeID, Directory: me.Directory, Voters: me.Voters}, from); err != nil {
-			return nil, fmt.Sprintf("voter %s has not accepted this disk yet: %v", v, err), nil
+			reason = fmt.Sprintf("voter %s has not accepted this disk yet: %v", v, err)
+			if !p.managed && slices.Contains(silent, voterOf(me.Voters, p.nodeID)) {
+				reason += adviceForMoved(p.nodeID)
+			}
+			return nil, reason, nil
 		}
 		return from, "", nil
 	}

@@ -39,6 +39,11 @@ func (a *adviser) follow(s status) {
 	var best *command
 	var reason finding
 	for _, f := range s.Problems {
+		for _, n := range a.members() { // only the operator knows this address
+			if strings.Contains(f.Remedy, fmt.Sprintf("controllers add %d,", n.id)) {
+				f.Commands = append(f.Commands, command{Action: "run", Args: []string{"cluster", "controllers", "add", fmt.Sprint(n.id), a.address(n, controllerPort)}})
+			}
+		}
 		for _, c := range f.Commands {
 			switch n := a.member(c.Node); {
 			case c.Action == "wait" || c.Action != "run" && n == nil || slices.ContainsFunc(c.IfGone, func(id int) bool { return a.mayReturn(id, c) }):
@@ -116,6 +121,10 @@ func (a *adviser) revive(nodes ...*node) {
 			if strings.Contains(words, "another directory") && n.reinstalled { // it has run alone
 				a.Advice = append(a.Advice, "last words: another directory")
 				a.must(a.empty(n))
+			}
+			if strings.Contains(words, fmt.Sprintf("`blumfeld cluster controllers remove %d`", n.id)) {
+				a.Advice = append(a.Advice, "last words: controllers")
+				_ = a.ask("cluster", "controllers", "remove", fmt.Sprint(n.id), "--yes")
 			}
 			if strings.Contains(words, "blumfeld reset-metadata --replace") {
 				a.Advice = append(a.Advice, "last words: reset-metadata")

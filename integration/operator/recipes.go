@@ -28,9 +28,7 @@ func (w *world) readdress(nodes ...*node) error {
 	w.stopAll(nodes...)
 	w.repair(nodes...)
 	for _, n := range nodes {
-		if !w.script.Setup.Static || n.id > staticVoters || n.has(metadataFolder+"/member") { // a listed controller cannot move without its disk
-			n.host, w.moved = w.newHost(), true
-		}
+		n.host, w.moved = w.newHost(), true
 	}
 	return w.start(nodes...)
 }

@@ -19,6 +19,7 @@ type status struct {
 
 type finding struct {
 	Kind     string
+	Remedy   string
 	Subjects []string
 	Commands []command
 }

@@ -47,18 +47,21 @@ func (j *judge) brokers() {
 func (j *judge) unready() {
 	var subjects []string
 	var commands, joins []Command
+	advice := "It serves when this cause has ended. See its log."
 	for _, id := range slices.Sorted(maps.Keys(j.Unready)) {
 		r := j.Unready[id]
 		subjects = append(subjects, fmt.Sprintf("node %d (%s)", id, r.Reason))
 		if waits := len(r.Voters) > 0; waits && !j.Stale() || !waits && !r.Starting {
 			commands = append(commands, Repair(id))
 		}
+		if j.notAdded(r) { // no node tells the address of its controller listener without a login
+			advice += fmt.Sprintf(" Node %d waits for blumfeld cluster controllers add %[1]d, with the address of its controller listener.", id)
+		}
 		// The others have a majority, so its keys may be outdated or gone.
 		if j.joined() && !j.Stale() && (r.Starting && len(r.Voters) > 0 || !r.Starting && r.Empty && !r.Joined) {
 			joins = append(joins, join(id))
 		}
 	}
-	advice := "It serves when this cause has ended. See its log."
 	if len(joins) > 0 {
 		advice += " If its disk is older than a restore or than the cluster, restart it with --join and a new token."
 	}

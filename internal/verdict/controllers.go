@@ -84,18 +84,31 @@ func (j *judge) controllers() {
 	}
 	missing := j.missingVoters()
 	stopped := only(missing, func(id int32) bool { return !j.runs(id) })
+	moved := only(missing, func(id int32) bool { return slices.Contains(j.Moved, id) })
 	advice, commands := "Start it.", append(each(stopped, Start), each(only(missing, j.runs), Repair)...)
 	switch {
 	case j.Stale():
 		missing, commands = stopped, each(stopped, Start)
+	case len(moved) > 0:
+		advice = "A controller with an empty disk cannot move. If it stays missing, bring back its disk, or remove it and add it with its new address."
+		commands = append(commands, each(moved, removeController)...)
 	case len(stopped) == 0:
 		advice = "It runs. If it has no vote within seconds, repair its disk or its network."
 	case j.joined():
 		advice += " Its vote ends when its broker is drained."
 	default:
 		for _, id := range stopped {
-			commands = append(commands, Run("cluster", "controllers", "remove", fmt.Sprint(id), "--yes").ifGone(id))
+			commands = append(commands, removeController(id).ifGone(id))
 		}
 	}
 	j.Problems.Add("controller_missing", "missing", named("controller ", missing), advice, commands...)
+}
+
+func removeController(id int32) Command {
+	return Run("cluster", "controllers", "remove", fmt.Sprint(id), "--yes")
+}
+
+// notAdded reports whether a node waits as a controller of its properties, but is none of the cluster.
+func (j *judge) notAdded(r Readiness) bool {
+	return j.changes() && r.EmptyController() && !slices.ContainsFunc(j.Quorum.Voters, func(v admin.Voter) bool { return v.ID == r.Node })
 }

@@ -14,6 +14,7 @@ type Facts struct {
 	Unready   map[int32]Readiness // of the nodes that run, but do not serve
 	Strays    []Stray
 	Differing []int32 // the brokers whose metadata stays different from that of the others
+	Moved     []int32 // the configured controllers that wait with an empty disk at an address that the cluster does not know
 }
 
 // Readiness is what a node tells everybody, without a login. So it names no topic.
@@ -24,6 +25,11 @@ type Readiness struct {
 	Voters   []int32 `json:"waits_for_majority_of,omitempty"`
 	Joined   bool    `json:"joined,omitempty"`
 	Empty    bool    `json:"no_metadata,omitempty"` // it has neither reached the metadata of its cluster, nor has it on its disk
+}
+
+// EmptyController reports whether the node waits for the metadata, and its properties list it as a controller.
+func (r Readiness) EmptyController() bool {
+	return r.Starting && r.Empty && !r.Joined && slices.Contains(r.Voters, r.Node)
 }
 
 // Report is what only a broker itself knows.

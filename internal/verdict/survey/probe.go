@@ -49,6 +49,26 @@ func probeAll(ctx context.Context, dial Dial, addresses []string) []*verdict.Rea
 	return answers
 }
 
+// FindMoved looks among the seeds for brokers that are down, because they are controllers with a new address and an empty disk.
+func FindMoved(ctx context.Context, f *verdict.Facts, dial Dial, seeds []string) {
+	var down []int32
+	seeds = slices.Clone(seeds)
+	for _, n := range f.Nodes {
+		if _, runs := f.Unready[n.ID]; !runs && n.State == admin.Down && n.Port > 0 {
+			down = append(down, n.ID)
+		}
+		seeds = slices.DeleteFunc(seeds, func(seed string) bool { return seed == n.Address() })
+	}
+	if len(down) == 0 || len(f.Reports) == 0 {
+		return
+	}
+	for _, r := range probeAll(ctx, dial, seeds) {
+		if r != nil && r.EmptyController() && slices.Contains(down, r.Node) {
+			f.Unready[r.Node], f.Moved = *r, append(f.Moved, r.Node)
+		}
+	}
+}
+
 // Waiting returns the little that is known if all seeds that answer wait for a majority in their start.
 func Waiting(ctx context.Context, dial Dial, seeds []string) (f verdict.Facts, ok bool) {
 	f = verdict.Facts{Health: &admin.Health{Layout: new(admin.Layout), Quorum: &admin.Quorum{Leader: -1}}, Unready: make(map[int32]verdict.Readiness)}
