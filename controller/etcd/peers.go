@@ -77,6 +77,7 @@ type peers struct {
 	gone              chan types.ID // members whose stream has ended and cannot be opened again
 
 	configured []Voter     // Options.Voters, if the disk had a member at the start, and the voter is not managed
+	seeds      []Voter     // the configured voters, also for an empty disk; nil if managed
 	stayed     atomic.Bool // this voter ignores its own entry in `configured`; see hasStayed
 	moves      sync.Map    // by node id, the `move` of another voter
 
@@ -107,6 +108,9 @@ func startPeers(ctx context.Context, opts *Options) (*peers, error) {
 	}
 	p := newPeers(opts, id)
 	p.single = (haveLog || id.tentative()) && id.Origin == nil
+	if !opts.Managed {
+		p.seeds = opts.Voters
+	}
 	if !opts.Managed && id.Origin != nil {
 		p.configured = opts.Voters
 	}
@@ -375,8 +379,8 @@ func (p *peers) tryEnter(ctx context.Context, me answer) (from *origin, reason s
 		return p.managed && a.HasLeader && a.Revision >= me.Revision && a.Revision < me.Revision+revisionGap/2 // see isCopy
 	})
 	newer := newerVoters(me, answers, p.managed)
-	if newer == nil && len(silent) > 0 && p.configured != nil && !slices.Equal(p.configured, me.Voters) { // the list of an old copy is old too
-		newer = newerVoters(me, p.survey(ctx, p.configured), p.managed)
+	if newer == nil && len(silent) > 0 && p.seeds != nil && !slices.Equal(p.seeds, me.Voters) { // the voters can have moved since this list
+		newer = newerVoters(me, p.survey(ctx, p.seeds), p.managed)
 	}
 	if newer != nil {
 		return nil, "the list of voters has changed", p.setVoters(newer.Voters, newer.Revision)
