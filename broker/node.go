@@ -44,6 +44,7 @@ type node struct {
 	ready        readiness
 	lobby        *server.Lobby     // nil on a single node
 	self         *selfcheck.Broker // nil if the node is only a controller
+	links        *links
 	tap          trace.Tap
 	configured   config.Listeners
 	listeners    []*server.Listener // for clients and brokers
@@ -247,7 +248,8 @@ func (n *node) startController(ctx context.Context) (Started, error) {
 // connectBrokers returns the connections for requests to other brokers. They open when a request needs them.
 func (n *node) connectBrokers() *peer.Brokers {
 	nodes := n.cluster.Peers()
-	brokers := peer.NewBrokers(settings.RequestTimeout(n.Values), func(id int32) peer.Conn { return nodes.Broker(id) })
+	n.links = &links{connect: func(id int32) peer.Conn { return nodes.Broker(id) }}
+	brokers := peer.NewBrokers(settings.RequestTimeout(n.Values), n.links.open)
 	n.parts.push(brokers.Close)
 	return brokers
 }

@@ -23,7 +23,7 @@ import (
 // addReport lets the broker tell its part of the verdict on health.
 func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
 	n.self = &selfcheck.Broker{
-		Controller: n.controller, Set: deps.Partitions, Readiness: n.readiness,
+		Controller: n.controller, Set: deps.Partitions, Readiness: n.readiness, Unreached: n.links.broken,
 		Values: settings.NewLive(n.Values, n.controller.Image).At,
 		Checks: []func(*verdict.Verdict, selfcheck.Sees){schemas.AddFindings},
 	}

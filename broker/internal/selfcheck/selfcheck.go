@@ -30,13 +30,32 @@ type Broker struct {
 	Set        *replica.Set
 	Readiness  func() verdict.Readiness
 	Values     func(*metadata.Image) config.Values
+	// Unreached returns those of some brokers that do not answer this one. It can take a second.
+	Unreached func(context.Context, []int32) []int32
 	// Checks add the findings of further parts. They must not wait for a disk or the network.
 	Checks []func(*verdict.Verdict, Sees)
 }
 
 // Serve is the handler of private.ReportHealth.
-func (b *Broker) Serve(_ context.Context, _ private.Call, rights private.Rights) (any, []byte, error) {
-	return b.report(func(topic string) bool { return rights.May(acl.Describe, acl.Topic(topic)) }), nil, nil
+func (b *Broker) Serve(ctx context.Context, _ private.Call, rights private.Rights) (any, []byte, error) {
+	r := b.report(func(topic string) bool { return rights.May(acl.Describe, acl.Topic(topic)) })
+	if r.Controller >= 0 && r.Reason == "" { // otherwise the cause is known, and dead brokers may not be fenced
+		b.checkLinks(ctx, &r)
+	}
+	return r, nil, nil
+}
+
+func (b *Broker) checkLinks(ctx context.Context, r *verdict.Report) {
+	var others []int32
+	for _, other := range b.Controller.Image().Brokers() {
+		if other.ID != r.Node && !other.Fenced && other.Sick == "" {
+			others = append(others, other.ID)
+		}
+	}
+	for _, id := range b.Unreached(ctx, others) {
+		r.Problems.Add("link_broken", "requests get no answer", []string{fmt.Sprintf("from broker %d to broker %d", r.Node, id)},
+			"Repair the network between them. Until then transactions and schemas can wait.", verdict.Repair(r.Node), verdict.Repair(id))
+	}
 }
 
 func (b *Broker) report(sees Sees) verdict.Report {
