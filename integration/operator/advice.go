@@ -157,8 +157,8 @@ func (a *adviser) carryOut(f finding, c command) {
 		err = a.start(n)
 	case "join":
 		a.stopAll(n)
-		n.stale = true
-		err = a.start(n)
+		err = a.join(n)
+		n.stale = n.stale || n.process != nil // without a token it can still start as usual, and the majority may need it
 	case "run_stopped":
 		if c.StopAll {
 			a.halt()
