@@ -14,6 +14,9 @@ const minFree = 128 << 20
 func (j *judge) brokers() {
 	ids := j.nodes(awaited)
 	commands := each(ids, Start)
+	if j.joined() {
+		commands = append(commands, each(ids, join)...)
+	}
 	if j.changes() {
 		commands = append(commands, each(ids, func(id int32) Command { return unregister(id).losing() })...)
 	}
@@ -21,7 +24,8 @@ func (j *judge) brokers() {
 
 	ids = j.nodes(j.dead)
 	advice, commands := j.giveUp(ids)
-	j.Problems.Add("broker_down", "down", named("broker ", ids), "Start it."+advice, append(each(ids, Start), commands...)...)
+	j.Problems.Add("broker_down", "down", named("broker ", ids), "Start it, or repair it if it hangs."+advice,
+		slices.Concat(each(ids, Start), each(ids, Repair), commands)...)
 
 	ids = j.nodes(func(n *admin.Node) bool { return n.State == admin.Silent && !j.runs(n.ID) })
 	j.Problems.Add("broker_silent", "registered, but no answer", named("broker ", ids),

@@ -25,7 +25,7 @@ func TestAdvice(t *testing.T) {
 	}
 	for name, tt := range map[string]struct {
 		change func(f, p)
-		want   string // besides start and wait
+		want   string // besides start, wait, and the repair of a broker that is down
 	}{
 		"room":            {func(f f, p p) {}, "cluster drain 3 --yes"},
 		"too few brokers": {func(f f, p p) { p.Replicas, p.ISR = []int32{1, 2, 3}, []int32{1, 2} }, "cluster move --off 3 --replicas 2 --yes"},
@@ -39,7 +39,7 @@ func TestAdvice(t *testing.T) {
 		"another cluster": {func(f f, p p) { report(f, func(r *Report) { r.ClusterID = "x" }) }, "cluster drain 3 --yes; restart 1"},
 		"other metadata":  {func(f f, p p) { f.Differing = []int32{1} }, "cluster drain 3 --yes; restart 1; repair 1"},
 		"out of sync":     {func(f f, p p) { leaderless(f, p, Leaderless{}) }, "cluster elect --unclean -p 0 --yes orders"},
-		"awaited":         {func(f f, p p) { leaderless(f, p, Leaderless{}); f.Nodes[2].Port = -1 }, "cluster unregister 3 --yes"},
+		"awaited":         {func(f f, p p) { leaderless(f, p, Leaderless{}); f.Nodes[2].Port = -1 }, "join 3; cluster unregister 3 --yes"},
 		"all crashed":     {func(f f, p p) { leaderless(f, p, Leaderless{Electing: true}) }, "cluster unregister 3 --yes"},
 		"empty":           {func(f f, p p) { leaderless(f, p, Leaderless{Empty: true}) }, "cluster unregister 3 --yes"},
 		"follower behind": {func(f f, p p) { p.Replicas = []int32{1, 2} }, "cluster drain 3 --yes; repair 2"},
@@ -57,10 +57,14 @@ func TestAdvice(t *testing.T) {
 		tt.change(&facts, partition)
 		var steps []string
 		for _, problem := range Judge(facts, time.Time{}).Problems {
+			down := problem.Kind == "broker_down"
+			if down && !slices.ContainsFunc(problem.Commands, func(c Command) bool { return c.Action == "repair" && c.Node == 3 }) {
+				t.Errorf("%s: no step helps if broker 3 hangs", name)
+			}
 			for _, c := range problem.Commands {
 				if len(c.Args) > 0 {
 					steps = append(steps, strings.Join(c.Args, " "))
-				} else if c.Action != "start" && c.Action != "wait" {
+				} else if c.Action != "start" && c.Action != "wait" && !down {
 					steps = append(steps, fmt.Sprint(c.Action, " ", c.Node))
 				}
 			}
