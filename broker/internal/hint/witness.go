@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -18,8 +19,8 @@ import (
 // ErrStartAgain ends the run of a broker whose memory no longer matches the metadata.
 var ErrStartAgain = errors.New("the metadata has gone back to an older state: this broker starts again, and the logs of all brokers decide")
 
-// markPause is the shortest time between two marks.
-const markPause = 500 * time.Millisecond
+// markPause is the time from a mark to the next look, and from a change to its mark.
+const markPause = 250 * time.Millisecond
 
 // Witness compares the store with what one broker has seen of it.
 type Witness struct {
@@ -97,9 +98,25 @@ func (w *Witness) Run(ctx context.Context) {
 		if err == nil {
 			select {
 			case <-changed:
+				w.giveWay(ctx)
 			case <-ctx.Done():
 				return
 			}
+		}
+	}
+}
+
+// giveWay keeps the syncs of a mark out of the failover that a change can begin. A broker that stops can take the store with it, so then
+// the mark cannot wait.
+func (w *Witness) giveWay(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, markPause)
+	defer cancel()
+	stops := func(b metadata.Broker) bool { return b.Leaving && !b.Fenced }
+	for changed := w.Controller.Changed(); !slices.ContainsFunc(w.Controller.Image().Brokers(), stops); changed = w.Controller.Changed() {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
 		}
 	}
 }
