@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/backoff"
 	"blumfeld/security/sasl"
 )
 
@@ -20,18 +23,27 @@ const chosenKey = "secure/authority"
 //
 //   - A member with a new authority takes that of the others. If they have none, the first to write chosenKey keeps its own.
 //   - A member whose password the metadata refuses takes the files of one whose password it accepts.
-//   - A new password that remains replaces the one in the metadata.
+//   - A new password that remains replaces the one in the metadata, unless the member has no files at all, and a silent one may have them.
 func (s *Site) agree(ctx context.Context, st store.Store, ask func(context.Context) [][]byte) error {
-	for {
-		done, err := s.tryToAgree(ctx, st, ask)
-		if err != nil {
+	const patience = 10 * time.Second
+	pauses := backoff.Backoff{Min: 50 * time.Millisecond, Max: time.Second}
+	for began := time.Now(); ctx.Err() == nil; {
+		switch done, err := s.tryToAgree(ctx, st, ask); {
+		case errors.Is(err, errUnheard) && (time.Since(began) < patience || ctx.Err() != nil):
+			pauses.Wait(ctx)
+		case errors.Is(err, errUnheard):
+			s.logger.Error("clients cannot use this broker: restart it when it reaches the other members", "err", err)
+			return s.settle()
+		case err != nil:
 			return fmt.Errorf("--secure: %w", err)
-		}
-		if done {
+		case done:
 			return s.settle()
 		}
 	}
+	return ctx.Err()
 }
+
+var errUnheard = errors.New("no member that answers has the cluster's authority for clients")
 
 // tryToAgree returns false if another member has changed the metadata meanwhile.
 func (s *Site) tryToAgree(ctx context.Context, st store.Store, ask func(context.Context) [][]byte) (bool, error) {
@@ -47,13 +59,18 @@ func (s *Site) tryToAgree(ctx context.Context, st store.Store, ask func(context.
 	own := s.own()
 	if own.Tentative || !s.newAdmin && !logsIn(own) {
 		var others []gift
-		for _, data := range ask(ctx) {
+		answers := ask(ctx)
+		for _, data := range answers {
 			if g, err := parseGift(data); err == nil && (!g.Tentative || bytes.Equal(g.hash(), chosen.Value)) {
 				others = append(others, g)
 			}
 		}
 		if i := slices.IndexFunc(others, logsIn); i >= 0 {
 			return true, s.adopt(others[i])
+		}
+		chosenElsewhere := chosen.ModRevision != 0 && !bytes.Equal(own.hash(), chosen.Value)
+		if own.Tentative && s.newAdmin && chosenElsewhere && slices.ContainsFunc(answers, func(data []byte) bool { return data == nil }) {
+			return false, errUnheard
 		}
 		if own.Tentative && len(others) > 0 {
 			if err := s.adopt(gift{Authority: others[0].Authority, Password: own.Password}); err != nil {

@@ -4,12 +4,15 @@ import (
 	"context"
 	"os"
 	"testing"
+	"testing/synctest"
 
 	"blumfeld/broker/config"
 	"blumfeld/controller/store"
 )
 
-func TestAgree(t *testing.T) {
+func TestAgree(t *testing.T) { synctest.Test(t, testAgree) }
+
+func testAgree(t *testing.T) {
 	check := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -57,6 +60,20 @@ func TestAgree(t *testing.T) {
 		return gifts
 	}))
 	want("a start at the same time", first, a, b)
+
+	late, asked := fresh(), 0
+	check(late.agree(ctx, st, func(ctx context.Context) [][]byte {
+		if asked++; asked < 3 {
+			return [][]byte{nil}
+		}
+		return from(a)(ctx)
+	}))
+	want("the others answer late", first, late)
+	cutOff := fresh()
+	check(cutOff.agree(ctx, st, func(context.Context) [][]byte { return [][]byte{nil} }))
+	check(a.agree(ctx, st, from(cutOff)))
+	check(cutOff.agree(ctx, st, from(a)))
+	want("the others do not answer", first, a, cutOff)
 
 	old := fresh()
 	check(old.settle())
