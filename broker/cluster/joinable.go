@@ -91,12 +91,20 @@ func (j *Joinable) OpenStore(ctx context.Context, dirsID func() string) (store.S
 	if err := j.seat.upkeep.CheckOriginal(ctx, j.opts.Join.Self); err != nil {
 		return nil, err
 	}
+	if j.seat.isOnlyVoter() {
+		if err := j.seat.checkRivals(ctx, dirsID(), startDelay); err != nil {
+			return nil, err
+		}
+	}
 	j.attend()
 	if err := j.arrive(ctx); err != nil {
 		return nil, err
 	}
 	return j.store, j.takeSeat(ctx)
 }
+
+// startDelay is how long a member whose machine is off holds up the start of the only voter.
+const startDelay = time.Second
 
 // takeSeat opens the store of a member, and from then on keeps it right.
 func (j *Joinable) takeSeat(ctx context.Context) error {

@@ -272,8 +272,17 @@ const lookEvery = 2 * time.Second
 // announce lets the active controller tell its address to the members that are away. They may have nobody else to ask.
 func (s *seat) announce(ctx context.Context) {
 	away := func(m join.Member) bool { return m.NodeID != s.id && !s.controller.Image().Active(m.NodeID) }
+	var warning sync.Once
 	for backoff.Sleep(ctx, lookEvery) {
 		if s.isOnlyVoter() && slices.ContainsFunc(s.keyring.Roster().Members, away) {
+			// A working node yields only to what it can verify.
+			switch err := s.checkRivals(ctx, s.controller.Image().ClusterID(), lookEvery); {
+			case errors.Is(err, join.ErrRebuilt):
+				warning.Do(func() { s.opts.Logger.Error("a second cluster runs at the address of a member", "err", err) })
+			case err != nil:
+				s.opts.Join.Fail(err)
+				return
+			}
 			s.upkeep.Announce(ctx)
 		} else if s.store.Leader() == s.id {
 			for _, m := range s.keyring.Roster().Members {
@@ -283,6 +292,12 @@ func (s *seat) announce(ctx context.Context) {
 			}
 		}
 	}
+}
+
+func (s *seat) checkRivals(ctx context.Context, clusterID string, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return s.upkeep.CheckRivals(ctx, clusterID)
 }
 
 // progress is controller.ClusterOptions.VoterProgress.

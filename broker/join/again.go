@@ -33,6 +33,12 @@ type greeting struct {
 	address string
 }
 
+// succeeds reports whether the node has newer keys than `old`.
+func (g greeting) succeeds(old *x509.Certificate) bool {
+	authority, err := x509.ParseCertificate(g.Authority)
+	return err == nil && !authority.Equal(old) && !authority.NotBefore.Before(old.NotBefore)
+}
+
 // scout asks all addresses once. It does not wait for the others after an answer that is `enough`.
 func (n Newcomer) scout(ctx context.Context, addresses []string, enough func(greeting) bool) []greeting {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -94,9 +100,7 @@ func (n Newcomer) Successors(ctx context.Context, k *Keyring, hasMetadata bool) 
 			}
 			return nil
 		}
-		authority, err := x509.ParseCertificate(g.Authority)
-		newer := err == nil && !authority.Equal(s.authority) && !authority.NotBefore.Before(s.authority.NotBefore)
-		if _, inPlace := s.roster.at(g.address); newer && n.Token.names(g.Authority, g.Proof) && (inPlace || !n.Token.shared) {
+		if _, inPlace := s.roster.at(g.address); g.succeeds(s.authority) && n.Token.names(g.Authority, g.Proof) && (inPlace || !n.Token.shared) {
 			addresses = append(addresses, g.address)
 		}
 	}

@@ -25,6 +25,7 @@ const (
 	standingFile  = "node.json"     // exists from the moment at which the node is a member
 	authorityFile = "authority.pem" // with its key; only on voters
 	recoveredFile = "recovered"     // see MarkRecovered
+	rivalFile     = "rival"         // see Upkeep.yield
 	maxFile       = 4 << 20
 )
 
@@ -196,7 +197,7 @@ func (f Folder) NodeID() (id int32, ok bool, err error) {
 // Leave makes a member a single node again. It is for a node that has got new metadata, without members. It gets new keys, so that it and
 // the nodes of the old cluster do not trust each other.
 func (f Folder) Leave() error {
-	for _, name := range []string{recoveredFile, standingFile, authorityFile, keyFile} {
+	for _, name := range []string{rivalFile, recoveredFile, standingFile, authorityFile, keyFile} {
 		if err := f.remove(name); err != nil {
 			return err
 		}

@@ -191,7 +191,7 @@ func (f Folder) MarkRecovered() error {
 	if data, err := f.read(standingFile); data == nil {
 		return err
 	}
-	return f.write(recoveredFile, nil)
+	return errors.Join(f.write(recoveredFile, nil), f.remove(rivalFile))
 }
 
 // UnmarkRecovered is for a member that has given up the result of recover-quorum.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -82,6 +83,9 @@ func answerProbes(sockets []net.Listener, own *tls.Config) (stop func()) {
 // CheckOriginal returns an error if this node starts in a new place while another process with its key runs in the old one. The node must
 // already answer other nodes, because the old address can still lead to it.
 func (u Upkeep) CheckOriginal(ctx context.Context, self Self) error {
+	if err := u.checkYielded(ctx, self); err != nil {
+		return err
+	}
 	k := u.Keyring
 	known, _ := k.Me()
 	moved := known != self.Of(known)
@@ -90,6 +94,9 @@ func (u Upkeep) CheckOriginal(ctx context.Context, self Self) error {
 	}
 	switch there, _ := k.probe(ctx, u.Network, known.Address()); {
 	case there.key == known.Key && there.run != k.run:
+		if slices.Equal(k.Roster().Voters, []int32{known.NodeID}) {
+			return u.yield(known.Address())
+		}
 		return fmt.Errorf("%s is a copy of the directory of node %d, which runs at %s: give a new broker another directory with --log-dirs",
 			k.folder.MetadataDir, known.NodeID, known.Address())
 	case there.key != known.Key && !moved: // behind NAT that is normal

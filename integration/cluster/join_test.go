@@ -6,7 +6,10 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -180,6 +183,35 @@ func TestFirstOfTwoDrained(t *testing.T) {
 	c.createTopic("afterwards", 1)
 	w.Progress(10)
 	w.Finish()
+}
+
+// TestOnlyVoterMeetsItsCopy starts the old machine of the only voter while the member that knows better does not answer.
+func TestOnlyVoterMeetsItsCopy(t *testing.T) {
+	t.Parallel()
+	c := newJoinedHere(t, 2)
+	c.writeToken()
+	c.join(1)
+	c.Stop(0)
+	old := c.options[0]
+	old.Dir = t.TempDir()
+	c.Check(os.CopyFS(old.Dir, os.DirFS(c.options[0].Dir)))
+	var err error
+	c.options[0].Port, err = process.FreePort()
+	c.Check(err)
+	c.Start(0)
+	wait.Until(t, "the other broker has saved the new port", func() bool {
+		roster, _ := os.ReadFile(filepath.Join(c.options[1].Dir, "cluster", "node.json"))
+		return strings.Contains(string(roster), fmt.Sprint(`"port": `, c.options[0].Port))
+	})
+	c.Stop(1)
+	stale, err := process.Launch(old)
+	c.Check(err)
+	defer stale.Kill()
+	wait.Until(t, "the old machine serves", func() bool { return stale.Stdout() != "" })
+	c.Start(1)
+	wait.Until(t, "it yields", func() bool { return strings.Contains(stale.Stderr(), "was seen running at") })
+	<-stale.Exited()
+	c.createTopic("afterwards", 1)
 }
 
 // TestOnlyVoterMoves restarts the only voter with another port. The other broker must find it without a restart.

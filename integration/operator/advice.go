@@ -126,6 +126,10 @@ func (a *adviser) revive(nodes ...*node) {
 				a.Advice = append(a.Advice, "last words: controllers")
 				_ = a.ask("cluster", "controllers", "remove", fmt.Sprint(n.id), "--yes")
 			}
+			if strings.Contains(words, fmt.Sprintf("`blumfeld recover-quorum %d` here", n.id)) { // a check has discarded the clones
+				a.Advice = append(a.Advice, "last words: recover-quorum")
+				_ = a.recoverQuorum()
+			}
 			if strings.Contains(words, "blumfeld reset-metadata --replace") {
 				a.Advice = append(a.Advice, "last words: reset-metadata")
 				_, _ = a.runOn(n, "reset-metadata", "--replace")

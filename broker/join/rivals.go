@@ -1,0 +1,84 @@
+package join
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"blumfeld/broker/network"
+)
+
+// The only voter is its own majority, and so is each copy of its disk. So it asks the other members whom they follow, and its disk
+// remembers a rival: a service manager would otherwise start it again and again, until the rival is down for a moment.
+
+// ErrRebuilt means that a member's address has this cluster with newer keys. Nothing can verify that claim.
+var ErrRebuilt = errors.New("the cluster of this node has been rebuilt")
+
+// CheckRivals returns an error if another member follows a second process with this node's key, or else ErrRebuilt.
+func (u Upkeep) CheckRivals(ctx context.Context, clusterID string) error {
+	k := u.Keyring
+	me, _ := k.Me()
+	all := k.Roster().Members
+	twins, rebuilt := make([]string, len(all)), make([]string, len(all))
+	var asking sync.WaitGroup
+	for i, m := range all {
+		if m.NodeID == me.NodeID {
+			continue
+		}
+		asking.Go(func() {
+			out, _, err := exchange(ctx, u.Network, m.Address(), k.ClientTLS(members), request{Op: opRoster})
+			if errors.Is(err, errNoNode) {
+				stranger := Newcomer{ClusterID: clusterID, Network: u.Network, Now: k.now}
+				for _, g := range stranger.scout(ctx, []string{m.Address()}, func(greeting) bool { return true }) {
+					if g.succeeds(k.authority()) {
+						rebuilt[i] = g.address
+					}
+				}
+			} else if out.Roster != nil {
+				if listed, ok := out.Roster.byKey(me.Key); ok && listed != u.Self.Of(me) {
+					if there, _ := k.probe(ctx, u.Network, listed.Address()); there.key == me.Key && there.run != k.run {
+						twins[i] = listed.Address()
+					}
+				}
+			}
+		})
+	}
+	asking.Wait()
+	if address := cmp.Or(twins...); address != "" {
+		return u.yield(address)
+	}
+	if address := cmp.Or(rebuilt...); address != "" {
+		return fmt.Errorf("%w at %s: start this node with --join and a token from there; if that was a mistake, stop that node", ErrRebuilt, address)
+	}
+	return nil
+}
+
+// yield remembers a rival, and returns the error that ends this node.
+func (u Upkeep) yield(address string) error {
+	if err := u.Keyring.folder.write(rivalFile, []byte(address)); err != nil {
+		u.Logger.Warn("this node cannot note that it is a copy", "err", err)
+	}
+	return u.errCopy(address)
+}
+
+func (u Upkeep) errCopy(address string) error {
+	return fmt.Errorf("%s is a copy of the directory of node %d, which was seen running at %s: give a new broker another directory with --log-dirs; "+
+		"if that disk is gone for good, stop all nodes, and run `blumfeld recover-quorum %[2]d` here",
+		u.Keyring.folder.MetadataDir, u.Keyring.standing.Load().id, printable(address))
+}
+
+// checkYielded refuses a disk that has seen a rival, except in that rival's own place.
+func (u Upkeep) checkYielded(ctx context.Context, self Self) error {
+	k := u.Keyring
+	address, err := k.folder.read(rivalFile)
+	if address == nil {
+		return err
+	}
+	known, _ := k.Me()
+	if self.Of(known).Address() == string(address) && (self.Host != "" || network.IsHere(ctx, u.Network, known.Host)) {
+		return k.folder.remove(rivalFile)
+	}
+	return u.errCopy(string(address))
+}
