@@ -47,6 +47,9 @@ func TestHistories(t *testing.T) {
 	t.Log(ran)
 }
 
+// A crash empties the log, and leaves a file of epochs from before its retention.
+func TestEmptiedLogWithOldEpochs(t *testing.T) { runHistory(t, 73152318473354, new(tally)) }
+
 // firstSeed is new only in a long run, so that the result of make test depends on the code alone.
 func firstSeed() uint64 {
 	if *historyTime > 0 {

@@ -153,8 +153,8 @@ func (l *Log) loadSegments(entries []vfs.Entry, files []segmentFile, clean, whol
 	if !clean {
 		l.cut.note(max(start, l.recoveryPoint.Load())) // recovery or the previous process may have truncated the log
 	}
+	l.epochs.TruncateFromStart(start) // first, so that the result is the same with a file from before the last deletion
 	l.epochs.TruncateFromEnd(end)
-	l.epochs.TruncateFromStart(start)
 	l.Prove(min(l.unproven.Load()-1, max(start, recoveredFrom)))
 	if err := l.reloadProducers(recoveredFrom); err != nil {
 		return err
