@@ -27,6 +27,13 @@ func epochAt(now time.Time) int32 {
 	return int32(min(max(now.Unix()-year2000, 0)/2, highest))
 }
 
+// firstProducerID returns where a counter continues that has lost changes. With the same ids a second time, leaders would drop new batches
+// as duplicates. So the result depends on the clock even if the counter is ahead of it, as it is in a backup from soon after a recovery.
+func firstProducerID(next int64, now time.Time) int64 {
+	clock := max(now.UnixMicro(), 0)
+	return max(clock, next+producerIDGap+clock%producerIDGap)
+}
+
 // SkipProducers moves producer ids and the epochs of transactions beyond those in any log.
 func SkipProducers(ctx context.Context, s store.Store, image *metadata.Image, now time.Time) error {
 	if err := txn.RaiseCoordinatorEpoch(ctx, s, epochAt(now)); err != nil {
@@ -36,8 +43,7 @@ func SkipProducers(ctx context.Context, s store.Store, image *metadata.Image, no
 	if err := txn.SkipEpochs(ctx, s, txnEpochGap); err != nil || ids.Damaged {
 		return err
 	}
-	// With the same ids a second time, leaders would drop new batches as duplicates.
-	ids.Next = max(ids.Next, now.UnixMicro()) + producerIDGap
+	ids.Next = firstProducerID(ids.Next, now)
 	if _, _, err := s.Txn(ctx, nil, []store.Op{store.Put(metadata.ProducerIDsKey, ids.Encode())}); err != nil {
 		return err
 	}
