@@ -19,7 +19,7 @@ type Reassignment struct {
 // AlterPartitionReassignments begins and cancels reassignments, each independently. errs has one entry for each reassignment. From
 // revision rev on, the Image shows the changes. The function completeReassignment decides when a reassignment ends.
 //
-// Without a cluster, only the current replicas are accepted, because no other broker could copy the partition.
+// Without a cluster, no replica can be added, because no other broker could copy the partition. Restored metadata can have some to remove.
 //
 // Errors, as in ReplicationControlManager.alterPartitionReassignments: UnknownTopicOrPartition;
 // NoReassignmentInProgress; InvalidReplicaAssignment; InvalidReplicationFactor if the number of replicas changes and
@@ -61,10 +61,9 @@ func (c *Controller) planReassignment(img *metadata.Image, r Reassignment, facto
 		if slices.Equal(r.Replicas, p.Replicas) && !p.Reassigning() {
 			return nil, nil
 		}
-		if c.onlyWriter() {
+		if next = newReassignment(p.Replicas, r.Replicas); len(next.adding) > 0 && c.onlyWriter() {
 			return nil, refuse(kerr.InvalidReplicaAssignment, "Replicas cannot be moved: this broker is not part of a cluster.")
 		}
-		next = newReassignment(p.Replicas, r.Replicas)
 		if err := checkTakers(img, next.adding); err != nil {
 			return nil, err
 		}

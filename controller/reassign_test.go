@@ -23,6 +23,7 @@ func TestAlterPartitionReassignments(t *testing.T) {
 	}{
 		{Reassignment{TopicPartition{"t", 0}, []int32{1}}, true, "NONE"},
 		{Reassignment{TopicPartition{"u", 0}, []int32{1, 2}}, false, "NONE"},
+		{Reassignment{TopicPartition{"u", 0}, []int32{1}}, false, "NONE"},
 		{Reassignment{TopicPartition{"t", 0}, nil}, false, kerr.NoReassignmentInProgress.Error()},
 		{Reassignment{TopicPartition{"none", 0}, nil}, false, "UNKNOWN_TOPIC_OR_PARTITION: Unable to find a topic named none."},
 		{Reassignment{TopicPartition{"t", 2}, nil}, false, "UNKNOWN_TOPIC_OR_PARTITION: Unable to find partition t:2."},
