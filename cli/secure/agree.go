@@ -69,7 +69,7 @@ func (s *Site) tryToAgree(ctx context.Context, st store.Store, ask func(context.
 			return true, s.adopt(others[i])
 		}
 		chosenElsewhere := chosen.ModRevision != 0 && !bytes.Equal(own.hash(), chosen.Value)
-		if own.Tentative && s.newAdmin && chosenElsewhere && slices.ContainsFunc(answers, func(data []byte) bool { return data == nil }) {
+		if own.Tentative && s.newAdmin && chosenElsewhere && len(others) == 0 && slices.ContainsFunc(answers, func(data []byte) bool { return data == nil }) {
 			return false, errUnheard
 		}
 		if own.Tentative && len(others) > 0 {
