@@ -44,7 +44,7 @@ func ResetMetadata(c Config, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if k.Joined() && k.Recovered() { // it has not served since, so its roster and its logs are still those of the old cluster
+	if k.Joined() { // a node that has served after recover-quorum has no other voters in its roster
 		o.Members = k.Roster().Voters
 	}
 	if err := repair.ResetMetadata(o, out); err != nil {

@@ -16,7 +16,7 @@ func (j *Joinable) hasMoved() bool {
 
 // arrive lets the voters know a new address. The log directories are locked by now, so this is not a second process with another port.
 func (j *Joinable) arrive(ctx context.Context) error {
-	if j.recordsAddress = j.seat.isOnlyVoter() || j.keyring.Recovered(); j.recordsAddress || !j.hasMoved() { // the only voter has nobody to ask
+	if j.recordsAddress = j.keyring.OnlyVoter() || j.keyring.Recovered(); j.recordsAddress || !j.hasMoved() { // the only voter has nobody to ask
 		return nil
 	}
 	recorded, err := j.seat.upkeep.Arrive(ctx, settings.RegistrationTimeout(j.opts.Values))

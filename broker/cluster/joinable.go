@@ -88,13 +88,12 @@ func (j *Joinable) OpenStore(ctx context.Context, dirsID func() string) (store.S
 	}
 	j.seat.upkeep.Renew(ctx) // after a failure, `attend` tries again
 	j.gate.Open()
-	if err := j.seat.upkeep.CheckOriginal(ctx, j.opts.Join.Self); err != nil {
-		return nil, err
+	err := j.seat.upkeep.CheckOriginal(ctx, j.opts.Join.Self)
+	if err == nil && j.keyring.OnlyVoter() {
+		err = j.seat.checkRivals(ctx, dirsID(), startDelay)
 	}
-	if j.seat.isOnlyVoter() {
-		if err := j.seat.checkRivals(ctx, dirsID(), startDelay); err != nil {
-			return nil, err
-		}
+	if err != nil {
+		return nil, errors.Join(err, j.seat.upkeep.SaveRival())
 	}
 	j.attend()
 	if err := j.arrive(ctx); err != nil {
@@ -125,7 +124,8 @@ func (j *Joinable) StartController(ctx context.Context, clusterID string) (*cont
 	if err != nil {
 		return nil, err
 	}
-	if j.Alone() && j.opts.Join.Secret.Shared() {
+	// After a restore, the new keys tell the old members that their cluster has been rebuilt.
+	if j.Alone() && (j.opts.Join.Secret.Shared() || len(c.Image().AwaitedBrokers()) > 0) {
 		err = j.keyring.CreateAuthority()
 	} else if !j.Alone() {
 		err = j.settleAddress(ctx, c)

@@ -36,8 +36,6 @@ func (s *seat) dir() string { return logdirs.MetadataFolder(s.opts.Values) }
 
 func (s *seat) listed() bool { return slices.Contains(s.keyring.Roster().Voters, s.id) }
 
-func (s *seat) isOnlyVoter() bool { return slices.Equal(s.keyring.Roster().Voters, []int32{s.id}) }
-
 // open waits for the first store. A new voter begins without its own, so that it does not wait for the other new voter.
 func (s *seat) open(ctx context.Context) error {
 	for {
@@ -45,7 +43,7 @@ func (s *seat) open(ctx context.Context) error {
 		switch hasFiles := s.opts.HasVoter(s.dir()); {
 		case s.listed() && hasFiles:
 			err = s.openVoter(ctx)
-		case s.isOnlyVoter():
+		case s.keyring.OnlyVoter():
 			return fmt.Errorf("this node is the only voter, but %s is empty: it was moved or lost, or its disk is not mounted; "+
 				"`blumfeld restore FILE` restores a backup", s.dir())
 		default:
@@ -274,7 +272,7 @@ func (s *seat) announce(ctx context.Context) {
 	away := func(m join.Member) bool { return m.NodeID != s.id && !s.controller.Image().Active(m.NodeID) }
 	var warning sync.Once
 	for backoff.Sleep(ctx, lookEvery) {
-		if s.isOnlyVoter() && slices.ContainsFunc(s.keyring.Roster().Members, away) {
+		if s.keyring.OnlyVoter() && slices.ContainsFunc(s.keyring.Roster().Members, away) {
 			// A working node yields only to what it can verify.
 			switch err := s.checkRivals(ctx, s.controller.Image().ClusterID(), lookEvery); {
 			case errors.Is(err, join.ErrRebuilt):

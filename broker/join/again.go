@@ -73,14 +73,14 @@ func (n Newcomer) ClusterRuns(ctx context.Context) bool {
 	return len(n.scout(ctx, n.Addresses, func(greeting) bool { return true })) > 0
 }
 
-// Successors returns the addresses at which the cluster of a member goes on with new keys, after restore or recover. It returns none while a
-// voter of the old cluster works, because then the other one is a copy.
+// Successors returns the addresses at which the cluster of a member goes on with new nodes, or with new keys after restore or recover.
+// It returns none while a voter of the old cluster works, because then the other one is a copy.
 //
 // A token of the new cluster shows what the user wants. A shared secret does not, because each copy has it too. So it is enough only if
 // this node has no metadata to give up, and the new cluster has taken the address of a member.
 func (n Newcomer) Successors(ctx context.Context, k *Keyring, hasMetadata bool) (addresses []string) {
 	s := k.standing.Load()
-	if n.Token.shared && hasMetadata || !n.Token.shared && n.Token.names(s.authority.Raw, nil) {
+	if n.Token.shared && hasMetadata {
 		return nil
 	}
 	asked := slices.Clone(n.Addresses)
@@ -88,6 +88,9 @@ func (n Newcomer) Successors(ctx context.Context, k *Keyring, hasMetadata bool) 
 		if m.NodeID != s.id {
 			asked = append(asked, m.Address())
 		}
+	}
+	if !n.Token.shared && n.Token.names(s.authority.Raw, nil) {
+		return n.strangers(ctx, k, asked)
 	}
 	works := func(g greeting) bool {
 		_, listed := s.roster.at(g.address)
@@ -101,6 +104,37 @@ func (n Newcomer) Successors(ctx context.Context, k *Keyring, hasMetadata bool) 
 			return nil
 		}
 		if _, inPlace := s.roster.at(g.address); g.succeeds(s.authority) && n.Token.names(g.Authority, g.Proof) && (inPlace || !n.Token.shared) {
+			addresses = append(addresses, g.address)
+		}
+	}
+	return addresses
+}
+
+// strangers returns the addresses at which the cluster of a member runs, if the member knows none of the nodes that answer. All that it knew
+// can have been replaced, and it takes a roster from nobody else.
+func (n Newcomer) strangers(ctx context.Context, k *Keyring, asked []string) (addresses []string) {
+	if _, member := k.Me(); !member || k.OnlyVoter() || k.Recovered() {
+		return nil
+	}
+	ctx, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	unknown := make([]string, len(asked))
+	var asking sync.WaitGroup
+	for i, address := range asked {
+		asking.Go(func() {
+			if there, err := k.probe(ctx, n.Network, address); k.Roster().has(there.key) || errors.Is(err, errSilent) {
+				giveUp()
+			} else if err == nil {
+				unknown[i] = address
+			}
+		})
+	}
+	if asking.Wait(); ctx.Err() != nil {
+		return nil
+	}
+	unknown = slices.DeleteFunc(unknown, func(address string) bool { return address == "" })
+	for _, g := range n.scout(ctx, unknown, func(greeting) bool { return false }) {
+		if slices.Equal(g.Authority, k.authority().Raw) {
 			addresses = append(addresses, g.address)
 		}
 	}

@@ -25,7 +25,6 @@ const (
 	standingFile  = "node.json"     // exists from the moment at which the node is a member
 	authorityFile = "authority.pem" // with its key; only on voters
 	recoveredFile = "recovered"     // see MarkRecovered
-	rivalFile     = "rival"         // see Upkeep.yield
 	maxFile       = 4 << 20
 )
 
@@ -131,6 +130,7 @@ type grant struct {
 	Authority   []byte `json:"authority"`
 	Certificate []byte `json:"certificate"`
 	Roster      Roster `json:"roster"`
+	Rival       string `json:"rival,omitempty"` // only stored; in a file of its own it would outlast a new copy over this directory
 }
 
 // standing is a parsed grant. It never changes.
@@ -139,10 +139,11 @@ type standing struct {
 	authority, certificate *x509.Certificate
 	roster                 Roster
 	found                  map[Key]Member // at other addresses than in the roster; not stored
+	rival                  string         // the address at which another process has had this node's key
 }
 
 func (g grant) parse(key *ecdsa.PrivateKey) (s *standing, err error) {
-	s = &standing{id: g.NodeID, roster: g.Roster}
+	s = &standing{id: g.NodeID, roster: g.Roster, rival: g.Rival}
 	if s.authority, err = x509.ParseCertificate(g.Authority); err != nil {
 		return nil, err
 	}
@@ -175,7 +176,7 @@ func (f Folder) standing(key *ecdsa.PrivateKey) (s *standing, err error) {
 }
 
 func (f Folder) save(s *standing) error {
-	data, err := json.MarshalIndent(grant{s.id, s.authority.Raw, s.certificate.Raw, s.roster}, "", "  ")
+	data, err := json.MarshalIndent(grant{s.id, s.authority.Raw, s.certificate.Raw, s.roster, s.rival}, "", "  ")
 	if err != nil {
 		return err
 	}
@@ -197,7 +198,7 @@ func (f Folder) NodeID() (id int32, ok bool, err error) {
 // Leave makes a member a single node again. It is for a node that has got new metadata, without members. It gets new keys, so that it and
 // the nodes of the old cluster do not trust each other.
 func (f Folder) Leave() error {
-	for _, name := range []string{rivalFile, recoveredFile, standingFile, authorityFile, keyFile} {
+	for _, name := range []string{recoveredFile, standingFile, authorityFile, keyFile} {
 		if err := f.remove(name); err != nil {
 			return err
 		}

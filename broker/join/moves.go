@@ -77,6 +77,17 @@ func (k *Keyring) find(ctx context.Context, n network.Network, hint Member) erro
 	return nil
 }
 
+// lose forgets a finding that leads nowhere any more. The member can be back at its listed address, and then no new roster comes.
+func (k *Keyring) lose(m Member) {
+	k.change(func(next *standing) bool {
+		if next.found[m.Key] == m {
+			next.found = maps.Clone(next.found)
+			delete(next.found, m.Key)
+		}
+		return false
+	})
+}
+
 // meet answers a member that says where it is. While the metadata works, only that decides about a new address.
 func (s *Service) meet(ctx context.Context, caller Member, out *response) {
 	k := s.Keyring
@@ -107,7 +118,7 @@ func (u Upkeep) Arrive(ctx context.Context, patience time.Duration) (recorded bo
 	pauses := backoff.Backoff{Min: 20 * time.Millisecond, Max: time.Second}
 	for refused := begun; ; {
 		answers := u.seek(ctx)
-		me, _ := k.Me()
+		me, member := k.Me()
 		if me == u.Self.Of(me) {
 			return true, nil
 		}
@@ -115,7 +126,7 @@ func (u Upkeep) Arrive(ctx context.Context, patience time.Duration) (recorded bo
 		voters, following, ask, doubted := k.Roster().VotingMembers(), 1, false, false
 		for _, v := range voters {
 			switch out, ok := answers[v.Key]; {
-			case !ok:
+			case !ok || member && out.Roster != nil && !out.Roster.has(me.Key): // an old disk can be from before this node
 			case out.Follows:
 				following++
 			case out.Doubt != "":
@@ -170,12 +181,15 @@ func (u Upkeep) Redirect(dial func(context.Context, string) (net.Conn, error)) f
 			return nil, errDisplaced
 		}
 		nc, err := dial(ctx, m.Address())
-		if err != nil {
-			return nil, err
-		}
-		if c, ok := nc.(interface{ ConnectionState() tls.ConnectionState }); ok && keyOf(c.ConnectionState().PeerCertificates[0].PublicKey) != m.Key {
+		if c, ok := nc.(interface{ ConnectionState() tls.ConnectionState }); err == nil && ok && keyOf(c.ConnectionState().PeerCertificates[0].PublicKey) != m.Key {
 			nc.Close()
-			return nil, fmt.Errorf("another member answers at %s, the address of node %d", m.Address(), m.NodeID)
+			err = fmt.Errorf("another member answers at %s, the address of node %d", m.Address(), m.NodeID)
+		}
+		if err != nil {
+			if m != listed && !errors.Is(ctx.Err(), context.Canceled) {
+				k.lose(m)
+			}
+			return nil, err
 		}
 		if m == listed {
 			return nc, nil
@@ -191,7 +205,13 @@ func (f Folder) MarkRecovered() error {
 	if data, err := f.read(standingFile); data == nil {
 		return err
 	}
-	return errors.Join(f.write(recoveredFile, nil), f.remove(rivalFile))
+	if k, err := OpenKeyring(f, nil); err == nil && k.Joined() && k.standing.Load().rival != "" { // the next start reports damage
+		k.setRival("")
+		if err := f.save(k.standing.Load()); err != nil {
+			return err
+		}
+	}
+	return f.write(recoveredFile, nil)
 }
 
 // UnmarkRecovered is for a member that has given up the result of recover-quorum.

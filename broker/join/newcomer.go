@@ -214,7 +214,7 @@ func (n Newcomer) accept(out response, key *ecdsa.PrivateKey, h *hello) error {
 		err = n.Receive(out.Gift)
 	}
 	if err == nil && n.Stale != "" {
-		stale := []string{n.Stale, n.Folder.path(recoveredFile), n.Folder.path(rivalFile)}
+		stale := []string{n.Stale, n.Folder.path(recoveredFile)}
 		if old, _ := n.Folder.signer(); old != nil && !old.Certificate.Equal(s.authority) { // only voters may keep the present one
 			stale = append(stale, n.Folder.path(authorityFile))
 		}

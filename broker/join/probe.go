@@ -5,10 +5,10 @@ import (
 	"crypto/ecdsa"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -92,9 +92,13 @@ func (u Upkeep) CheckOriginal(ctx context.Context, self Self) error {
 	if !moved && (self.Host != "" || network.IsHere(ctx, u.Network, known.Host)) {
 		return nil
 	}
-	switch there, _ := k.probe(ctx, u.Network, known.Address()); {
+	onlyVoter := k.OnlyVoter() // otherwise the voters decide
+	switch there, err := k.probe(ctx, u.Network, known.Address()); {
+	case errors.Is(err, errSilent) && moved && onlyVoter && !k.Recovered():
+		return fmt.Errorf("node %d may still run at %s: %w; end that program, or stop all nodes, and run `blumfeld recover-quorum %[1]d` here",
+			known.NodeID, known.Address(), err)
 	case there.key == known.Key && there.run != k.run:
-		if slices.Equal(k.Roster().Voters, []int32{known.NodeID}) {
+		if onlyVoter {
 			return u.yield(known.Address())
 		}
 		return fmt.Errorf("%s is a copy of the directory of node %d, which runs at %s: give a new broker another directory with --log-dirs",

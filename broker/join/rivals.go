@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"blumfeld/broker/network"
@@ -16,7 +17,8 @@ import (
 // ErrRebuilt means that a member's address has this cluster with newer keys. Nothing can verify that claim.
 var ErrRebuilt = errors.New("the cluster of this node has been rebuilt")
 
-// CheckRivals returns an error if another member follows a second process with this node's key, or else ErrRebuilt.
+// CheckRivals returns an error if another member follows a second process with this node's key, or else ErrRebuilt. It also takes
+// newer rosters, because this disk can be from before the cluster got more voters.
 func (u Upkeep) CheckRivals(ctx context.Context, clusterID string) error {
 	k := u.Keyring
 	me, _ := k.Me()
@@ -37,6 +39,9 @@ func (u Upkeep) CheckRivals(ctx context.Context, clusterID string) error {
 					}
 				}
 			} else if out.Roster != nil {
+				if len(out.Roster.VotingMembers()) > 0 && !k.Recovered() {
+					k.hear(ctx, u.Network, *out.Roster)
+				}
 				if listed, ok := out.Roster.byKey(me.Key); ok && listed != u.Self.Of(me) {
 					if there, _ := k.probe(ctx, u.Network, listed.Address()); there.key == me.Key && there.run != k.run {
 						twins[i] = listed.Address()
@@ -55,30 +60,47 @@ func (u Upkeep) CheckRivals(ctx context.Context, clusterID string) error {
 	return nil
 }
 
+// OnlyVoter reports whether the roster has no other voter than this node.
+func (k *Keyring) OnlyVoter() bool {
+	s := k.standing.Load()
+	return slices.Equal(s.roster.Voters, []int32{s.id})
+}
+
+func (k *Keyring) setRival(address string) {
+	k.change(func(next *standing) bool { next.rival = address; return true })
+}
+
+// SaveRival is for a start that ends before Run.
+func (u Upkeep) SaveRival() error {
+	if s := u.Keyring.standing.Load(); s.rival != "" {
+		return u.Keyring.folder.save(s)
+	}
+	return nil
+}
+
 // yield remembers a rival, and returns the error that ends this node.
 func (u Upkeep) yield(address string) error {
-	if err := u.Keyring.folder.write(rivalFile, []byte(address)); err != nil {
-		u.Logger.Warn("this node cannot note that it is a copy", "err", err)
-	}
+	u.Keyring.setRival(address)
 	return u.errCopy(address)
 }
 
 func (u Upkeep) errCopy(address string) error {
-	return fmt.Errorf("%s is a copy of the directory of node %d, which was seen running at %s: give a new broker another directory with --log-dirs; "+
-		"if that disk is gone for good, stop all nodes, and run `blumfeld recover-quorum %[2]d` here",
+	return fmt.Errorf("%s is a copy of the directory of node %d, which was seen running at %s: keep it, because it can have records that the other lacks, "+
+		"and give a new broker another directory with --log-dirs; if that disk is gone for good, stop all nodes, and run `blumfeld recover-quorum %[2]d` here",
 		u.Keyring.folder.MetadataDir, u.Keyring.standing.Load().id, printable(address))
 }
 
 // checkYielded refuses a disk that has seen a rival, except in that rival's own place.
 func (u Upkeep) checkYielded(ctx context.Context, self Self) error {
 	k := u.Keyring
-	address, err := k.folder.read(rivalFile)
-	if address == nil {
-		return err
+	address := k.standing.Load().rival
+	if address == "" {
+		return nil
 	}
 	known, _ := k.Me()
-	if self.Of(known).Address() == string(address) && (self.Host != "" || network.IsHere(ctx, u.Network, known.Host)) {
-		return k.folder.remove(rivalFile)
+	if self.Of(known).Address() == address && (self.Host != "" || network.IsHere(ctx, u.Network, known.Host)) {
+		k.setRival("")
+		return nil
 	}
-	return u.errCopy(string(address))
+	return u.errCopy(address)
 }

@@ -60,6 +60,11 @@ func (r Roster) byKey(key Key) (Member, bool) {
 	return r.Members[i], true
 }
 
+func (r Roster) has(key Key) bool {
+	_, ok := r.byKey(key)
+	return ok
+}
+
 // VotingMembers returns the members that are listed as voters.
 func (r Roster) VotingMembers() []Member {
 	return slices.DeleteFunc(slices.Clone(r.Members), func(m Member) bool { return !slices.Contains(r.Voters, m.NodeID) })

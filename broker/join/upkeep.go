@@ -29,14 +29,14 @@ func (u Upkeep) Run(ctx context.Context) {
 	var saved <-chan struct{} // the channel of the last change that is on the disk
 	for failing := false; ; {
 		err := u.Renew(ctx)
-		changed := k.Changed()
+		ended, changed := ctx.Err() != nil, k.Changed()
 		if changed != saved {
 			failure := k.folder.save(k.standing.Load())
 			if err = errors.Join(err, failure); failure == nil {
 				saved = changed
 			}
 		}
-		if ctx.Err() != nil {
+		if ended {
 			return
 		}
 		pause := check

@@ -306,6 +306,9 @@ func (s *Store) awaitReady(ctx context.Context, lg *zap.Logger) (err error) {
 		return err
 	}
 	if s.peers != nil {
+		if err := s.checkOvertaken(ctx); err != nil {
+			return err
+		}
 		if err := s.announceAddress(ctx); err != nil {
 			return err
 		}

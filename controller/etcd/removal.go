@@ -66,6 +66,10 @@ func (s *Store) errRemoved() error {
 // another cluster, so most voters do. Or it knows that this member was removed: raft learns that only from the members that it knows.
 func (s *Store) checkCluster(ctx context.Context) error {
 	p, me := s.peers, s.peers.identity.Load()
+	if p.managed && len(me.Voters) == 1 && listed(me.Voters, p.nodeID) && !votesAlone(s.server) {
+		return fmt.Errorf("metadata store: this node is the only voter, but %s is from a time with more voters: bring back its newest disk, "+
+			"or stop all nodes, and run `blumfeld recover-quorum %d` here", p.dir, p.nodeID)
+	}
 	answers, _ := p.askAll(ctx)
 	if me.replacedBy(answers) || p.hasOtherHints() && p.isReplaced(ctx) {
 		return errOldCopy

@@ -84,7 +84,34 @@ func (p *peers) checkSuccession(ctx context.Context) error {
 	}
 	for _, a := range p.survey(ctx, id.Former) {
 		if a.HasLeader && id.replaces(&a.identity) {
-			return errors.Join(refusal, cmp.Or(os.WriteFile(mark, nil, 0o600), atomicfile.SyncDir(filepath.Dir(mark))))
+			return errors.Join(refusal, remember(mark))
+		}
+	}
+	return nil
+}
+
+func remember(mark string) error {
+	return cmp.Or(os.WriteFile(mark, nil, 0o600), atomicfile.SyncDir(filepath.Dir(mark)))
+}
+
+var errOvertaken = errors.New("metadata store: this disk is from before the cluster got more voters; if it has not served since it was copied, " +
+	"`blumfeld reset-metadata --replace` lets it return with its logs; otherwise keep it, and join with its --node-id and another directory")
+
+// checkOvertaken refuses a member that has the only vote in its own files, while other voters of its cluster have a leader and have committed
+// more. Such a member elects itself. So its logs can have forked, and only the user knows whether they did.
+func (s *Store) checkOvertaken(ctx context.Context) error {
+	p := s.peers
+	if !p.managed || len(p.identity.Load().Voters) == 1 || !votesAlone(s.server) {
+		return nil
+	}
+	mark := filepath.Join(datadir.ToMemberDir(p.dir), "overtaken")
+	if _, err := os.Stat(mark); err == nil {
+		return errOvertaken
+	}
+	for id, a := range p.survey(ctx, p.voters()) {
+		ahead := a.Committed > int64(raftNode(s.server).Status().GetCommit())
+		if id != p.nodeID && ahead && a.HasLeader && p.identity.Load().sameCluster(a) && votesAlone(s.server) {
+			return errors.Join(errOvertaken, remember(mark))
 		}
 	}
 	return nil
@@ -98,6 +125,9 @@ func (s *Store) watchSuccessor() {
 			if err := s.peers.checkSuccession(s.life); err != nil {
 				s.fatal.report(err)
 			}
+		}
+		if err := s.checkOvertaken(s.life); err != nil {
+			s.fatal.report(err)
 		}
 		if s.server.Leader() == 0 && s.peers.isReplaced(s.life) {
 			s.replaced.Store(true)

@@ -118,9 +118,10 @@ func (a *adviser) revive(nodes ...*node) {
 			if strings.Contains(words, "cannot join") && a.repair(n) { // it has named the connection that fails
 				a.since, a.Advice = time.Now(), append(a.Advice, "last words: repair")
 			}
-			if strings.Contains(words, "another directory") && n.reinstalled { // it has run alone
+			if strings.Contains(words, "another directory") && (n.reinstalled || n.copyRan && strings.Contains(words, "more voters")) { // it has run alone
 				a.Advice = append(a.Advice, "last words: another directory")
 				a.must(a.empty(n))
+				words = "--join"
 			}
 			if strings.Contains(words, fmt.Sprintf("`blumfeld cluster controllers remove %d`", n.id)) {
 				a.Advice = append(a.Advice, "last words: controllers")

@@ -88,7 +88,9 @@ func (w *world) putBack(n *node) error {
 		n.forced = slices.ContainsFunc(w.members(), func(m *node) bool { return m.has("cluster/node.json") })
 		n.reinstalled = n.forced
 	}
-	return errors.Join(err, w.start(n))
+	err = errors.Join(err, w.start(n))
+	n.copyRan = n.running()
+	return err
 }
 
 // snapshot copies the files that a node has at one moment.

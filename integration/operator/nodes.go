@@ -31,6 +31,7 @@ type node struct {
 	forced      bool  // the operator has made it a second cluster
 	stale       bool  // it or its cluster has begun anew, so it must join again
 	reinstalled bool
+	copyRan     bool // it has not refused the last disk that was put back
 	replaced    bool // its disk, since the last check
 	draining    bool
 	gone        bool // for good

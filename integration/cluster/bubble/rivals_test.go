@@ -52,9 +52,21 @@ func TestOnlyVoterFromBeforeRecover(t *testing.T) {
 		n.chooseID(2)
 		c.recoverInto(1, n.own)
 		c.run(1)
-		c.token(1)
 		c.wantNoEntry(0, "has been rebuilt")
 		c.Stop(1)
 		c.run(0)
+	})
+}
+
+func TestOriginalOfTheOnlyVoterHangs(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := joinedNodes(t, 2)
+		c.Stop(0)
+		silent, err := c.net.Host(ip(0)).Listen(t.Context(), "tcp", c.Addrs()[0])
+		c.Check(err)
+		c.node[4].disk = c.node[0].disk.Clone()
+		c.wantNoEntry(4, "may still run")
+		c.Check(silent.Close())
+		c.run(4)
 	})
 }

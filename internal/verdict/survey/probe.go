@@ -49,7 +49,7 @@ func probeAll(ctx context.Context, dial Dial, addresses []string) []*verdict.Rea
 	return answers
 }
 
-// FindMoved looks among the seeds for brokers that are down, because they are controllers with a new address and an empty disk.
+// FindMoved looks among the seeds for brokers that are down, because they wait at a new address that the cluster has not accepted.
 func FindMoved(ctx context.Context, f *verdict.Facts, dial Dial, seeds []string) {
 	var down []int32
 	seeds = slices.Clone(seeds)
@@ -63,8 +63,12 @@ func FindMoved(ctx context.Context, f *verdict.Facts, dial Dial, seeds []string)
 		return
 	}
 	for _, r := range probeAll(ctx, dial, seeds) {
-		if r != nil && r.EmptyController() && slices.Contains(down, r.Node) {
+		switch {
+		case r == nil || !slices.Contains(down, r.Node):
+		case r.EmptyController():
 			f.Unready[r.Node], f.Moved = *r, append(f.Moved, r.Node)
+		case r.Starting:
+			f.Unready[r.Node] = *r
 		}
 	}
 }
