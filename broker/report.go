@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"blumfeld/broker/api"
+	"blumfeld/broker/cluster"
 	"blumfeld/broker/internal/selfcheck"
 	"blumfeld/broker/logdirs"
 	"blumfeld/broker/registry"
@@ -35,6 +36,10 @@ func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
 func (n *node) readiness() verdict.Readiness {
 	r := verdict.Readiness{Node: settings.NodeID(n.Values), Starting: n.ready.started.Load() == nil}
 	r.Joined = n.keyring != nil && n.keyring.Joined()
+	if !r.Starting {
+		j, joinable := n.cluster.(*cluster.Joinable)
+		r.NoVote = joinable && j.AwaitsVote()
+	}
 	err := n.ready.check()
 	if err == nil {
 		return r

@@ -63,7 +63,7 @@ func commands() []command {
 			func(ctx context.Context, c broker.Config, _ []string, out io.Writer) error {
 				return broker.Recover(ctx, c, out)
 			}},
-		{"reset-metadata", "", "let this controller copy the metadata again, after a restore on another one or a needless recover-quorum", 0, 0,
+		{"reset-metadata", "", "let this controller copy the metadata again, after a restore on another one, or where an error names this command", 0, 0,
 			func(_ context.Context, c broker.Config, _ []string, out io.Writer) error {
 				return broker.ResetMetadata(c, out)
 			}},

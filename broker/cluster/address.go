@@ -43,7 +43,8 @@ func (j *Joinable) settleAddress(ctx context.Context, c *controller.Controller) 
 			return err
 		}
 	}
-	if j.hasMoved() {
+	// Metadata that has gone back can have an earlier address than the roster.
+	if row, _ := c.Image().Member(j.id); j.hasMoved() || row.Key == now.Key && row != now.Row() {
 		return j.seat.upkeep.Record(ctx, c)
 	}
 	return nil

@@ -337,6 +337,12 @@ func (j *Joinable) Ready() error {
 	return j.Member.Ready()
 }
 
+// AwaitsVote reports whether this node is a new voter that does not count for a majority yet.
+func (j *Joinable) AwaitsVote() bool {
+	voter := j.seat.voter.Load()
+	return !j.Alone() && j.seat.listed() && (voter == nil || !slices.Contains((*voter).Voting(), j.id))
+}
+
 // LeaveFailedLogs implements Node.
 func (j *Joinable) LeaveFailedLogs(ctx context.Context) error {
 	if j.Alone() {

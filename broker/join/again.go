@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"slices"
 	"sync"
+	"time"
 )
 
 // This file is for a node that has been a member, and must join again with its id and its logs.
@@ -83,14 +84,14 @@ func (n Newcomer) Successors(ctx context.Context, k *Keyring, hasMetadata bool) 
 	if n.Token.shared && hasMetadata {
 		return nil
 	}
+	if !n.Token.shared && n.Token.names(s.authority.Raw, nil) {
+		return n.strangers(ctx, k)
+	}
 	asked := slices.Clone(n.Addresses)
 	for _, m := range s.roster.Members {
 		if m.NodeID != s.id {
 			asked = append(asked, m.Address())
 		}
-	}
-	if !n.Token.shared && n.Token.names(s.authority.Raw, nil) {
-		return n.strangers(ctx, k, asked)
 	}
 	works := func(g greeting) bool {
 		_, listed := s.roster.at(g.address)
@@ -110,28 +111,31 @@ func (n Newcomer) Successors(ctx context.Context, k *Keyring, hasMetadata bool) 
 	return addresses
 }
 
-// strangers returns the addresses at which the cluster of a member runs, if the member knows none of the nodes that answer. All that it knew
-// can have been replaced, and it takes a roster from nobody else.
-func (n Newcomer) strangers(ctx context.Context, k *Keyring, asked []string) (addresses []string) {
-	if _, member := k.Me(); !member || k.OnlyVoter() || k.Recovered() {
+// strangers returns the addresses at which the cluster of a member runs with nodes that are all new to it. It takes no roster from those.
+func (n Newcomer) strangers(ctx context.Context, k *Keyring) (addresses []string) {
+	me, member := k.Me()
+	if !member || k.OnlyVoter() || k.Recovered() {
 		return nil
 	}
-	ctx, giveUp := context.WithCancel(ctx)
+	brief, giveUp := context.WithTimeout(ctx, time.Second) // each start with a token pays this for a machine that is off
 	defer giveUp()
-	unknown := make([]string, len(asked))
+	settings := k.ClientTLS(members)
+	settings.VerifyConnection = nil // the token decides whom this node joins
+	known := func(m Member) bool { return m.Key != me.Key && k.Roster().has(m.Key) }
+	unknown := make([]string, len(n.Addresses))
 	var asking sync.WaitGroup
-	for i, address := range asked {
+	for i, address := range n.Addresses {
 		asking.Go(func() {
-			if there, err := k.probe(ctx, n.Network, address); k.Roster().has(there.key) || errors.Is(err, errSilent) {
+			switch out, _, _ := exchange(brief, n.Network, address, settings, request{Op: opRoster}); {
+			case out.Roster == nil || out.Roster.Revision <= k.Roster().Revision:
+			case slices.ContainsFunc(out.Roster.Members, known):
 				giveUp()
-			} else if err == nil {
+			case out.Roster.has(me.Key):
 				unknown[i] = address
 			}
 		})
 	}
-	if asking.Wait(); ctx.Err() != nil {
-		return nil
-	}
+	asking.Wait()
 	unknown = slices.DeleteFunc(unknown, func(address string) bool { return address == "" })
 	for _, g := range n.scout(ctx, unknown, func(greeting) bool { return false }) {
 		if slices.Equal(g.Authority, k.authority().Raw) {

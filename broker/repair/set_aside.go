@@ -61,6 +61,9 @@ func ResetMetadata(o Options, out io.Writer) error {
 	err := o.setAside(out)
 	if err == nil {
 		fmt.Fprintln(out, "start this node: it keeps its logs, and copies the metadata from the other controllers")
+		if len(o.Members) > 0 {
+			fmt.Fprintln(out, "after a restore or recover on another node, it also needs --join and a new token")
+		}
 	}
 	return err
 }

@@ -441,6 +441,11 @@ func (p *peers) setVoters(voters []Voter, revision int64) error {
 	if err := p.save(id); err != nil {
 		return fmt.Errorf("metadata store: %w", err)
 	}
+	for node, m := range p.moves.Range { // otherwise a move would hold again if its voter returned to the old address
+		if m.(move).from != voterOf(voters, node.(int32)).PeerURL {
+			p.moves.CompareAndDelete(node, m)
+		}
+	}
 	return nil
 }
 

@@ -101,16 +101,22 @@ var errOvertaken = errors.New("metadata store: this disk is from before the clus
 // more. Such a member elects itself. So its logs can have forked, and only the user knows whether they did.
 func (s *Store) checkOvertaken(ctx context.Context) error {
 	p := s.peers
-	if !p.managed || len(p.identity.Load().Voters) == 1 || !votesAlone(s.server) {
+	mark := filepath.Join(datadir.ToMemberDir(p.dir), "overtaken")
+	if !p.managed || len(p.identity.Load().Voters) == 1 {
 		return nil
 	}
-	mark := filepath.Join(datadir.ToMemberDir(p.dir), "overtaken")
+	if !votesAlone(s.server) {
+		if !s.fatal.isOpen() {
+			os.Remove(mark) // newer files were copied over the old ones
+		}
+		return nil
+	}
 	if _, err := os.Stat(mark); err == nil {
 		return errOvertaken
 	}
 	for id, a := range p.survey(ctx, p.voters()) {
-		ahead := a.Committed > int64(raftNode(s.server).Status().GetCommit())
-		if id != p.nodeID && ahead && a.HasLeader && p.identity.Load().sameCluster(a) && votesAlone(s.server) {
+		end, _ := s.log.entries.LastIndex() // a crash can take the commit index, but no entry that a learner knows as committed
+		if id != p.nodeID && a.Committed > int64(end) && a.HasLeader && p.identity.Load().sameCluster(a) && votesAlone(s.server) {
 			return errors.Join(errOvertaken, remember(mark))
 		}
 	}

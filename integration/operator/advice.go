@@ -47,6 +47,7 @@ func (a *adviser) follow(s status) {
 		for _, c := range f.Commands {
 			switch n := a.member(c.Node); {
 			case c.Action == "wait" || c.Action != "run" && n == nil || slices.ContainsFunc(c.IfGone, func(id int) bool { return a.mayReturn(id, c) }):
+			case c.Action == "restart" && !n.running(): // a start comes first
 			case c.Action == "start":
 				stopped = append(except(stopped, n), n)
 			case c.Action == "repair":
@@ -101,11 +102,11 @@ func (a *adviser) member(id int) *node {
 	return nil
 }
 
-// mayReturn is false for a machine that is gone. For a recovery of the metadata it is also false for a node whose disk was replaced, and which
+// mayReturn is false for a machine that is gone. For a recovery of the metadata it is also false for a node whose disk was replaced or is to be rebuilt, and which
 // does not find its way back.
 func (a *adviser) mayReturn(id int, c command) bool {
 	n := a.member(id)
-	return n != nil && !(c.StopAll && n.replaced && (!n.ready() || n.forced) && time.Since(a.began) > 3*thinkTime)
+	return n != nil && !(c.StopAll && (n.replaced || id == c.Node) && (!n.ready() || n.forced) && time.Since(a.began) > 3*thinkTime)
 }
 
 // revive starts the nodes that do not run. If one has ended with a remedy, it follows that.

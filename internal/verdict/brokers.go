@@ -24,8 +24,8 @@ func (j *judge) brokers() {
 
 	ids = j.nodes(j.dead)
 	advice, commands := j.giveUp(ids)
-	j.Problems.Add("broker_down", "down", named("broker ", ids), "Start it, or repair it if it hangs."+advice,
-		slices.Concat(each(ids, Start), each(ids, Repair), commands)...)
+	j.Problems.Add("broker_down", "down", named("broker ", ids), "Start it. If it runs, repair or restart it."+advice,
+		slices.Concat(each(ids, Start), each(ids, Repair), commands, each(ids, Restart))...) // it can have lost its registration or its controllers
 
 	ids = j.nodes(func(n *admin.Node) bool { return n.State == admin.Silent && !j.runs(n.ID) })
 	j.Problems.Add("broker_silent", "registered, but no answer", named("broker ", ids),

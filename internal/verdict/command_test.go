@@ -86,6 +86,7 @@ func TestAdviceWithoutMajority(t *testing.T) {
 		"one of two is empty":    {2, nodes{1: empty, 2: {}}, "repair 1; [recover-quorum 2] on 2 without [1]"},
 		"one of three is empty":  {3, nodes{1: empty, 2: {}, 3: {}}, "repair 2; repair 3"},
 		"empty and stopped":      {3, nodes{1: empty, 2: {}}, "start 3; repair 1; [recover-quorum 2] on 2 without [1 3]"},
+		"two have no vote yet":   {3, nodes{2: {NoVote: true}, 3: {NoVote: true}}, "start 1; [recover-quorum 2] on 2 without [1]"},
 		"a new cluster":          {3, nodes{1: empty, 2: empty}, "start 3"},
 		"the only voter is down": {1, nodes{2: member}, "start 1; [recover] on 2 without [1]"},
 		"the only voter pauses":  {1, nodes{1: empty, 2: member}, "repair 1; [recover] on 2 without [1]"},

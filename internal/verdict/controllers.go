@@ -50,8 +50,11 @@ func (j *judge) majority() {
 		c.StopAll = true
 		commands = append(commands, c)
 	}
+	voting := only(running, func(id int32) bool {
+		return leads || len(stopped) == 0 || !j.Reports[id].NoVote && !j.Unready[id].NoVote
+	})
 	switch members := j.members(); {
-	case 2*len(running) > len(all):
+	case 2*len(voting) > len(all):
 		advice = "A majority of them runs. If they elect none within seconds, repair their disks or the network between them."
 		commands = append(each(stopped, Start), each(running, Repair)...)
 	case j.Kafka:

@@ -25,6 +25,7 @@ type Readiness struct {
 	Voters   []int32 `json:"waits_for_majority_of,omitempty"`
 	Joined   bool    `json:"joined,omitempty"`
 	Empty    bool    `json:"no_metadata,omitempty"` // it has neither reached the metadata of its cluster, nor has it on its disk
+	NoVote   bool    `json:"no_vote,omitempty"`     // it is listed as a voter, but only a leader can give it its vote
 }
 
 // EmptyController reports whether the node waits for the metadata, and its properties list it as a controller.
