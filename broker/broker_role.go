@@ -61,7 +61,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	if err := c.Start(ctx); err != nil {
 		return Started{}, err
 	}
-	n.parts.push(follow(n.controller, configure, p.apply, brokers.Apply, c.Apply, n.stopIfRemoved))
+	n.parts.push(follow(n.controller, configure, n.whileRegistered(p.apply), brokers.Apply, n.whileRegistered(c.Apply), n.stopIfRemoved))
 	n.keepHouse(p.set)
 	n.parts.push(c.StopTxns)
 

@@ -17,3 +17,16 @@ func (n *node) stopIfRemoved(image *metadata.Image) {
 		n.fail(errRemoved)
 	}
 }
+
+var errSuperseded = errors.New("another process has registered with the node id of this broker: stop that one before you start this one again")
+
+// whileRegistered ends a broker whose id another process has taken. The partitions get no further image, or both processes would lead them.
+func (n *node) whileRegistered(apply func(*metadata.Image)) func(*metadata.Image) {
+	return func(image *metadata.Image) {
+		if n.controller.Superseded(image) {
+			n.fail(errSuperseded)
+			return
+		}
+		apply(image)
+	}
+}

@@ -347,6 +347,11 @@ func TestTakenBrokerID(t *testing.T) {
 		if _, err := cl.brokers[1].c.UnregisterBroker(t.Context(), 2); !errors.Is(err, kerr.InvalidRequest) {
 			t.Errorf("UnregisterBroker of a living broker returns the error %v, want InvalidRequest", err)
 		}
+		other.Endpoints = []metadata.Endpoint{{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: "elsewhere", Port: 9092}}
+		if _, err := cl.brokers[3].c.JoinCluster(t.Context(), other, LastRun{Epoch: cl.brokers[2].registered.Epoch}); !errors.Is(err, kerr.DuplicateBrokerRegistration) {
+			t.Errorf("JoinCluster with a copy of the directories returns the error %v, want DuplicateBrokerRegistration", err)
+		}
+		other.Endpoints = cl.brokers[2].registered.Endpoints
 		// The second process has locked the log directories of broker 2, and has read the epoch in them. So the old process of broker 2
 		// must have ended, and the id is free.
 		r, err := cl.brokers[3].c.JoinCluster(t.Context(), other, LastRun{Epoch: cl.brokers[2].registered.Epoch, Clean: true})
@@ -354,6 +359,11 @@ func TestTakenBrokerID(t *testing.T) {
 			t.Errorf("JoinCluster with the log directories of broker 2 returns %+v and the error %v, want a fenced registration", r, err)
 		}
 		synctest.Wait()
+		for id, want := range map[int32]bool{1: false, 2: true} {
+			if c := cl.brokers[id].c; c.Superseded(c.Image()) != want {
+				t.Errorf("Superseded of broker %d is not %v", id, want)
+			}
+		}
 		if _, err := cl.brokers[1].c.Heartbeat(t.Context(), liveness.Heartbeat{ID: 2, Epoch: cl.brokers[2].registered.Epoch}); !errors.Is(err, kerr.StaleBrokerEpoch) {
 			t.Errorf("a heartbeat of the old process returns the error %v, want StaleBrokerEpoch", err)
 		}

@@ -35,8 +35,8 @@ type LastRun struct {
 // A living broker keeps its id: JoinCluster refuses the id while another process is registered with this id and is not fenced. There
 // are two exceptions:
 //
-//   - last.Epoch is the epoch of the other process. Then both processes use the same log directories. The caller has locked these
-//     directories, so the other process has ended.
+//   - last.Epoch is the epoch of the other process, and both have the same endpoints. Then both use the same log directories, which the
+//     caller has locked, so the other process has ended. At another address the caller can have a copy of them.
 //   - The other process was a single node, which has grown to this cluster; see metadata.Broker.Alone.
 //
 // Errors: DuplicateBrokerRegistration if JoinCluster refuses the id; InvalidRequest if a joined cluster has no such member;
@@ -52,7 +52,7 @@ func (c *Controller) JoinCluster(ctx context.Context, b metadata.Broker, last La
 			return nil, nil, refuse(kerr.InvalidRequest, "The node is not a member of the cluster.")
 		case exists && old.Incarnation == b.Incarnation:
 			next.Epoch, next.Fenced, next.Leaving, next.Unclean = old.Epoch, old.Fenced, old.Leaving, old.Unclean
-		case exists && !old.Fenced && !old.Alone && last.Epoch != old.Epoch:
+		case exists && !old.Fenced && !old.Alone && (last.Epoch != old.Epoch || !slices.Equal(old.Endpoints, b.Endpoints)):
 			return nil, nil, refuse(kerr.DuplicateBrokerRegistration, "Another broker is registered with that broker id.")
 		default:
 			// If the old registration is unclean, the broker can still be in an ISR or an ELR. A broker without a registration can still be
@@ -67,6 +67,13 @@ func (c *Controller) JoinCluster(ctx context.Context, b metadata.Broker, last La
 		}
 		return conds, ops, err
 	})
+}
+
+// Superseded reports whether another process has registered with the id of this broker after this one.
+func (c *Controller) Superseded(img *metadata.Image) bool {
+	me := c.me.Load()
+	b, ok := img.Broker(c.opts.NodeID)
+	return me != nil && ok && !b.Awaited() && b.Incarnation != me.Incarnation && b.Epoch > c.epoch.Load()
 }
 
 // storable returns a registration without the fields that the format does not allow yet.
