@@ -98,7 +98,7 @@ func (u Upkeep) CheckOriginal(ctx context.Context, self Self) error {
 		return fmt.Errorf("node %d may still run at %s: %w; end that program, or stop all nodes, and run `blumfeld recover-quorum %[1]d` here",
 			known.NodeID, known.Address(), err)
 	case there.key == known.Key && there.run != k.run:
-		if onlyVoter {
+		if onlyVoter || k.Recovered() {
 			return u.yield(known.Address())
 		}
 		return fmt.Errorf("%s is a copy of the directory of node %d, which runs at %s: give a new broker another directory with --log-dirs",
