@@ -158,7 +158,7 @@ func (a *access) admits(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	right := equal(given, want)
-	wait := a.wrong.check(clientOf(r), a.login.Now(), right)
+	wait := a.wrong.check(a.wrong.attempt(clientOf(r), "", "", given), a.login.Now(), right)
 	switch {
 	case wait > 0:
 		delay(w, wait)

@@ -131,7 +131,7 @@ func TestGuesses(t *testing.T) {
 			g := newGuarded()
 			guess := func(n int) (checked int) {
 				for i := range n {
-					if g.ask(fmt.Sprintf(tc.attacker, i+1), "localhost", "/console/", "pears").Code == http.StatusUnauthorized {
+					if g.ask(fmt.Sprintf(tc.attacker, i+1), "localhost", "/console/", fmt.Sprint("pears", i)).Code == http.StatusUnauthorized {
 						checked++
 					}
 				}

@@ -2,11 +2,8 @@ package web
 
 import (
 	"context"
-	"crypto/hmac"
-	"crypto/rand"
 	"crypto/sha256"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 	"sync"
@@ -35,8 +32,9 @@ type logins struct {
 	wrong *wrongPasswords
 
 	// turn has an element while a request checks a password. So guesses take at most one core, and each is counted before the next begins.
-	turn   chan struct{}
-	secret []byte // for the keys of `right`, so that the memory has no password
+	turn chan struct{}
+	// The attempts of one address for one user share a lane. Otherwise it could send many at once, and see which one does not wait for its turn.
+	lanes [1024]sync.Mutex
 
 	mu    sync.Mutex
 	right map[[sha256.Size]byte]remembered // by listener, user and password
@@ -50,7 +48,7 @@ type remembered struct {
 func newLogins(now func() time.Time, warn func(string, ...any)) *logins {
 	return &logins{
 		now: now, warn: warn, wrong: newWrongPasswords(),
-		turn: make(chan struct{}, 1), secret: []byte(rand.Text()), right: make(map[[sha256.Size]byte]remembered),
+		turn: make(chan struct{}, 1), right: make(map[[sha256.Size]byte]remembered),
 	}
 }
 
@@ -66,7 +64,7 @@ func (l *logins) admit(w http.ResponseWriter, r *http.Request, listener string, 
 	if user, password, isBasic := r.BasicAuth(); isBasic {
 		who, err = l.checkPassword(r, listener, users, user, password)
 	} else if strings.EqualFold(scheme, "Bearer") {
-		who, err = l.counted(r, func() (sasl.Login, error) { return users.CheckBearer(strings.TrimSpace(token)) })
+		who, err = users.CheckBearer(strings.TrimSpace(token)) // nobody can guess a signature, so there is no limit
 	} else {
 		challenge(w, "This page needs the name and the password of a SASL user of this listener, or a bearer token.\n")
 		return who, false
@@ -80,47 +78,35 @@ func (l *logins) admit(w http.ResponseWriter, r *http.Request, listener string, 
 	return who, err == nil
 }
 
-// inTurn is like `counted`, for one request at a time.
-func (l *logins) inTurn(r *http.Request, check func() (sasl.Login, error)) (sasl.Login, error) {
+// checkPassword takes the turn only if it does not remember the password. So the guesses of others do not delay a known client.
+func (l *logins) checkPassword(r *http.Request, listener string, users Users, user, password string) (sasl.Login, error) {
+	a := l.wrong.attempt(clientOf(r), listener, user, password)
+	lane := &l.lanes[a.user%uint64(len(l.lanes))]
+	lane.Lock()
+	defer lane.Unlock()
+	if wait := l.wrong.check(a, l.now(), true); wait > 0 {
+		return sasl.Login{}, tooMany(wait)
+	}
+	if who, ok := l.recall(a.password); ok {
+		return who, nil
+	}
 	select {
 	case l.turn <- struct{}{}:
 		defer func() { <-l.turn }()
-		return l.counted(r, check)
 	case <-r.Context().Done():
+		l.wrong.check(a, l.now(), false) // the client has learned that this is not the remembered password
 		return sasl.Login{}, context.Cause(r.Context())
 	}
-}
-
-// counted runs a check, unless the client has failed too often.
-func (l *logins) counted(r *http.Request, check func() (sasl.Login, error)) (sasl.Login, error) {
-	if wait := l.wrong.check(clientOf(r), l.now(), true); wait > 0 {
+	if wait := l.wrong.check(a, l.now(), true); wait > 0 { // other lanes can have reached the limit of the address
 		return sasl.Login{}, tooMany(wait)
 	}
-	who, err := check()
-	if err != nil {
-		l.wrong.check(clientOf(r), l.now(), false)
+	who, err := users.CheckPassword(user, password)
+	if err == nil {
+		l.remember(a.password, who)
+	} else {
+		l.wrong.check(a, l.now(), false)
 	}
 	return who, err
-}
-
-// checkPassword takes the turn only if it does not remember the password. So the guesses of others do not delay a known client.
-func (l *logins) checkPassword(r *http.Request, listener string, users Users, user, password string) (sasl.Login, error) {
-	mac := hmac.New(sha256.New, l.secret)
-	fmt.Fprintf(mac, "%q%q%q", listener, user, password)
-	key := [sha256.Size]byte(mac.Sum(nil))
-	if who, ok := l.recall(key); ok {
-		return l.counted(r, func() (sasl.Login, error) { return who, nil })
-	}
-	return l.inTurn(r, func() (sasl.Login, error) {
-		if who, ok := l.recall(key); ok { // from the request before
-			return who, nil
-		}
-		who, err := users.CheckPassword(user, password)
-		if err == nil {
-			l.remember(key, who)
-		}
-		return who, err
-	})
 }
 
 func (l *logins) recall(key [sha256.Size]byte) (sasl.Login, bool) {

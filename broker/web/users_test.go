@@ -2,6 +2,7 @@ package web
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -123,7 +124,9 @@ func TestChecksOfPasswords(t *testing.T) {
 		}
 	}
 	expect(50, "apples", 200, 1)
-	expect(maxWrong, "guess", 401, maxWrong)
+	for i := range maxWrong {
+		expect(1, fmt.Sprint("guess", i), 401, 1)
+	}
 	expect(50, "guess", 429, 0)
 	expect(1, "apples", 429, 0) // or the client could go on guessing
 	o.password, o.now = "plums", o.now.Add(2*rememberLogin)
