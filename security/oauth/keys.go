@@ -1,11 +1,14 @@
 package oauth
 
 import (
+	"bytes"
 	"context"
-	"crypto/rsa"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,8 +21,7 @@ const (
 	// failurePause is the time after which a failed refresh is repeated.
 	failurePause = 30 * time.Second
 	// loadTime must be well below the time that a client has for its login.
-	loadTime   = 4 * time.Second
-	minRSABits = 2048
+	loadTime = 4 * time.Second
 )
 
 // KeySet has the public keys of an issuer (RFC 7517). If a load fails, the old keys stay.
@@ -27,6 +29,7 @@ type KeySet struct {
 	from    Endpoint
 	refresh time.Duration
 	logger  *slog.Logger
+	skipped []string // by the last load; loads do not overlap
 
 	mu      sync.Mutex // never held during a load
 	keys    []jose.JSONWebKey
@@ -39,14 +42,14 @@ type KeySet struct {
 // identity provider; until the keys arrive, all tokens are refused.
 func NewKeySet(from Endpoint, refresh time.Duration, now time.Time, logger *slog.Logger) (*KeySet, error) {
 	s := &KeySet{from: from, refresh: refresh, logger: logger}
-	keys, err := s.load()
+	keys, skipped, err := s.load()
 	if err == nil && len(keys) == 0 {
-		err = errors.New("there is no public key for signatures: want RSA with at least 2048 bits, EC or Ed25519")
+		err = errors.New(strings.Join(slices.Insert(skipped, 0, "there is no public key for signatures: want RSA with at least 2048 bits, EC or Ed25519"), "; "))
 	}
 	if err != nil && from.isFile() {
 		return nil, err
 	}
-	s.store(keys, err, now)
+	s.store(keys, skipped, err, now)
 	return s, nil
 }
 
@@ -62,8 +65,8 @@ func (s *KeySet) current(now time.Time, doubt bool) []jose.JSONWebKey {
 	s.mu.Unlock()
 	switch {
 	case loads:
-		keys, err := s.load()
-		s.store(keys, err, now)
+		keys, skipped, err := s.load()
+		s.store(keys, skipped, err, now)
 		close(loading)
 	case loading != nil && doubt:
 		<-loading
@@ -76,9 +79,14 @@ func (s *KeySet) current(now time.Time, doubt bool) []jose.JSONWebKey {
 }
 
 // store ends a load.
-func (s *KeySet) store(keys []jose.JSONWebKey, err error, now time.Time) {
+func (s *KeySet) store(keys []jose.JSONWebKey, skipped []string, err error, now time.Time) {
 	if err != nil {
 		s.logger.Warn("cannot load the keys for OAUTHBEARER", "from", s.from.String(), "err", err)
+	} else if !slices.Equal(skipped, s.skipped) {
+		s.skipped = skipped
+		for _, why := range skipped {
+			s.logger.Warn("a key for OAUTHBEARER is skipped", "from", s.from.String(), "why", why)
+		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,26 +98,24 @@ func (s *KeySet) store(keys []jose.JSONWebKey, err error, now time.Time) {
 }
 
 // load skips the keys that it cannot use, as RFC 7517 asks.
-func (s *KeySet) load() (keys []jose.JSONWebKey, _ error) {
+func (s *KeySet) load() (keys []jose.JSONWebKey, skipped []string, _ error) {
+	const maxNamed = 20
 	ctx, cancel := context.WithTimeout(context.Background(), loadTime)
 	defer cancel()
 	data, err := s.from.read(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var set struct{ Keys []json.RawMessage }
-	if json.Unmarshal(data, &set) != nil || set.Keys == nil {
-		return nil, errors.New(`this is no JSON Web Key Set: want {"keys":[…]}`)
+	if json.Unmarshal(bytes.TrimPrefix(data, []byte("\ufeff")), &set) != nil || set.Keys == nil {
+		return nil, nil, errors.New(`this is no JSON Web Key Set in UTF-8: want {"keys":[…]}`)
 	}
-	for _, raw := range set.Keys {
-		var k jose.JSONWebKey
-		if k.UnmarshalJSON(raw) != nil || k.Use != "" && k.Use != "sig" {
-			continue
-		}
-		k = k.Public() // a symmetric key becomes invalid
-		if r, isRSA := k.Key.(*rsa.PublicKey); k.Valid() && (!isRSA || r.N.BitLen() >= minRSABits) {
+	for i, raw := range set.Keys {
+		if k, err := parseKey(raw); err == nil {
 			keys = append(keys, k)
+		} else if len(skipped) < maxNamed {
+			skipped = append(skipped, fmt.Sprintf("key %d with the id %.100q: %.200s", i+1, k.KeyID, err))
 		}
 	}
-	return keys, nil
+	return keys, skipped, nil
 }

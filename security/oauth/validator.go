@@ -15,6 +15,9 @@ import (
 // maxToken limits the work for one token. Tokens with hundreds of groups have some ten kilobytes.
 const maxToken = 128 << 10
 
+// inMilliseconds is a time in the year 2001 in milliseconds, or in the year 33658 in seconds.
+const inMilliseconds = 1e12
+
 // Validator checks JSON Web Tokens.
 type Validator struct {
 	// One of Keys must have signed a token. Instead, Unsecured accepts only tokens without a signature, which everybody can make.
@@ -49,6 +52,16 @@ func (v Validator) Check(token string, now time.Time) (subject string, expires t
 		}
 	}
 	end, _ := claims.GetExpirationTime() // the parser requires it
+	switch issued, err := claims.GetIssuedAt(); {
+	case err != nil:
+		return "", expires, err
+	case end.Unix() >= inMilliseconds:
+		return "", expires, errors.New("the token's exp is not in seconds, so it would never expire")
+	case issued != nil && issued.After(end.Time):
+		return "", expires, errors.New("the token's exp is before its iat")
+	case issued != nil && v.Unsecured && issued.After(now.Add(v.Skew)): // Kafka checks this only without a signature
+		return "", expires, jwt.ErrTokenUsedBeforeIssued
+	}
 	if expires = end.Time; !expires.After(now) {
 		expires = expires.Add(v.Skew)
 	}
@@ -70,7 +83,7 @@ func (v Validator) parse(token string, now time.Time, doubt bool) (jwt.MapClaims
 	claims, hasKeys := make(jwt.MapClaims), false
 	_, err := jwt.NewParser(
 		jwt.WithValidMethods(algorithms), jwt.WithIssuer(v.Issuer), jwt.WithAudience(v.Audiences...), jwt.WithPaddingAllowed(),
-		jwt.WithExpirationRequired(), jwt.WithIssuedAt(), jwt.WithLeeway(v.Skew), jwt.WithTimeFunc(func() time.Time { return now }),
+		jwt.WithExpirationRequired(), jwt.WithLeeway(v.Skew), jwt.WithTimeFunc(func() time.Time { return now }),
 	).ParseWithClaims(token, claims, func(t *jwt.Token) (any, error) {
 		if _, ok := t.Header["crit"]; ok {
 			return nil, errors.New("the token has a critical extension")
@@ -86,7 +99,7 @@ func (v Validator) parse(token string, now time.Time, doubt bool) (jwt.MapClaims
 			}
 		}
 		if hasKeys = len(set.Keys) > 0; !hasKeys {
-			return nil, errNoKey
+			return nil, fmt.Errorf("%w: %.100q, %s", errNoKey, id, t.Method.Alg())
 		}
 		return set, nil
 	})

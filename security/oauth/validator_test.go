@@ -75,6 +75,7 @@ func TestSignedTokens(t *testing.T) {
 		"EC": {with(nil), 86400}, "RSA": {sign(jwt.SigningMethodRS256, strong, "rsa", nil), 86400}, "no id": {sign(jwt.SigningMethodES256, ec, "", nil), 86400},
 		"audiences":    {with(jwt.MapClaims{"aud": []string{"x", "kafka"}}), 86400},
 		"early clock":  {with(jwt.MapClaims{"nbf": at(30).Unix(), "iat": at(30).Unix()}), 86400},
+		"future iat":   {with(jwt.MapClaims{"iat": at(600).Unix()}), 86400},
 		"just expired": {with(jwt.MapClaims{"exp": at(-20).Unix()}), 10},
 	} {
 		if subject, end, err := v.Check(c.token, at(0)); subject != "alice" || !end.Equal(at(c.end)) || err != nil {
@@ -94,6 +95,8 @@ func TestSignedTokens(t *testing.T) {
 		"key for encryption":   sign(jwt.SigningMethodES256, ec, "enc", nil),
 		"critical extension":   must(critical.SignedString(ec)),
 		"expired":              with(jwt.MapClaims{"exp": at(-30).Unix()}),
+		"milliseconds":         with(jwt.MapClaims{"exp": at(60).UnixMilli()}),
+		"issued after its end": with(jwt.MapClaims{"iat": at(86401).Unix()}),
 		"no end":               with(jwt.MapClaims{"exp": nil}),
 		"not yet":              with(jwt.MapClaims{"nbf": at(31).Unix()}),
 		"other issuer":         with(jwt.MapClaims{"iss": "x"}),
