@@ -2,6 +2,9 @@ module blumfeld
 
 go 1.26.8
 
+// Java accepts certificates with a negative serial number, and old trust stores have some.
+godebug x509negativeserial=1
+
 require (
 	github.com/KimMachineGun/automemlimit v1.0.2
 	github.com/anishathalye/porcupine v1.3.1

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"time"
 )
 
 // Config has the values of Kafka's keys ssl.*, for a server or a client.
@@ -26,7 +27,7 @@ type Config struct {
 
 // Server returns the settings of a listener.
 func (c Config) Server(clientAuth tls.ClientAuthType) (*tls.Config, error) {
-	t, err := c.load()
+	t, err := c.load(x509.ExtKeyUsageServerAuth)
 	if err != nil {
 		return nil, err
 	}
@@ -35,19 +36,23 @@ func (c Config) Server(clientAuth tls.ClientAuthType) (*tls.Config, error) {
 
 // Client returns the settings of a client. The caller passes them to ForHost, or sets ServerName in a clone.
 func (c Config) Client() (*tls.Config, error) {
-	t, err := c.load()
+	t, err := c.load(x509.ExtKeyUsageClientAuth)
 	if err != nil {
 		return nil, err
 	}
 	return c.forClient(t), nil
 }
 
-func (c Config) load() (*tls.Config, error) {
+func (c Config) load(usage x509.ExtKeyUsage) (*tls.Config, error) {
 	keys, trust, err := c.read()
 	if err != nil {
 		return nil, err
 	}
-	return c.decode(keys, trust)
+	t, _, err := c.decode(keys, trust)
+	if err != nil {
+		return nil, err
+	}
+	return withBest(t, t.Certificates, usage, time.Now()), nil
 }
 
 func (c Config) read() (keys, trust []byte, err error) {
@@ -61,25 +66,31 @@ func (c Config) read() (keys, trust []byte, err error) {
 }
 
 // decode returns the settings that servers and clients have in common. Without a trust store, the system's authorities apply.
-func (c Config) decode(keys, trust []byte) (*tls.Config, error) {
+func (c Config) decode(keys, trust []byte) (t *tls.Config, skipped []error, err error) {
 	for _, key := range slices.Sorted(maps.Keys(c.Plugins)) {
-		return nil, fmt.Errorf("%s=%s needs Java, which Blumfeld does not run", key, c.Plugins[key])
+		return nil, nil, fmt.Errorf("%s=%s needs Java, which Blumfeld does not run", key, c.Plugins[key])
 	}
-	t, err := negotiable(c.Protocols, c.CipherSuites)
-	if err != nil {
-		return nil, err
+	if t, err = negotiable(c.Protocols, c.CipherSuites); err != nil {
+		return nil, nil, err
 	}
+	var entries []error
 	if !c.Keys.empty() {
-		if t.Certificates, err = ownCertificates(keys, c.Keys.Password, c.KeyPassword); err != nil {
-			return nil, c.keysError(err)
+		if t.Certificates, entries, err = ownCertificates(keys, c.Keys.Password, c.KeyPassword); err != nil {
+			return nil, nil, c.keysError(err)
+		}
+		for _, err := range entries {
+			skipped = append(skipped, c.keysError(err))
 		}
 	}
 	if !c.Trust.empty() {
-		if t.RootCAs, err = authorities(trust, c.Trust.Password); err != nil {
-			return nil, c.trustError(err)
+		if t.RootCAs, entries, err = authorities(trust, c.Trust.Password); err != nil {
+			return nil, nil, c.trustError(err)
+		}
+		for _, err := range entries {
+			skipped = append(skipped, c.trustError(err))
 		}
 	}
-	return t, nil
+	return t, skipped, nil
 }
 
 func (c Config) keysError(err error) error { return c.Keys.explain("ssl.keystore", "key", err) }

@@ -38,14 +38,15 @@ func decodeJKS(data []byte, password string) (contents, error) {
 		for _, s := range stored {
 			c, err := x509.ParseCertificate(s.Content)
 			if err != nil {
-				return contents{}, fmt.Errorf("entry %q: %w", alias, err)
+				store.skipped = append(store.skipped, fmt.Errorf("entry %q: %w", alias, err))
+				break
 			}
 			chain = append(chain, c)
 		}
 		// Java trusts the certificate of a key entry, but not its issuers.
 		store.trusted = append(store.trusted, chain[:min(1, len(chain))]...)
 		if ks.IsPrivateKeyEntry(alias) {
-			store.keys = append(store.keys, keyEntry{certificates: chain, open: func(password string) (crypto.PrivateKey, error) {
+			store.keys = append(store.keys, keyEntry{alias: alias, certificates: chain, open: func(password string) (crypto.PrivateKey, error) {
 				secret, err := latin1(password)
 				if err != nil {
 					return nil, err

@@ -16,7 +16,7 @@ const pemBegin = "-----BEGIN "
 // breaks, and a damaged block can be a file that is still being written.
 func decodePEM(data []byte) (contents, error) {
 	var store contents
-	for _, block := range bytes.Split(data, []byte(pemBegin))[1:] {
+	for i, block := range bytes.Split(data, []byte(pemBegin))[1:] {
 		label, rest, _ := strings.Cut(string(block), "-----")
 		text, _, complete := strings.Cut(rest, "-----END "+label+"-----")
 		if !complete {
@@ -32,12 +32,15 @@ func decodePEM(data []byte) (contents, error) {
 		if err != nil {
 			return contents{}, fmt.Errorf("a PEM block is damaged: %w", err)
 		}
-		if label == "CERTIFICATE" {
+		if label == "CERTIFICATE" || label == "X509 CERTIFICATE" {
 			c, err := x509.ParseCertificate(der)
 			if err != nil {
-				return contents{}, err
+				store.skipped = append(store.skipped, fmt.Errorf("PEM block %d: %w", i+1, err))
+				continue
 			}
 			store.trusted = append(store.trusted, c)
+		} else if label == "TRUSTED CERTIFICATE" || label == "PKCS7" {
+			store.skipped = append(store.skipped, fmt.Errorf("PEM block %d is a %s; convert it to a CERTIFICATE with openssl", i+1, label))
 		} else if strings.HasSuffix(label, "PRIVATE KEY") {
 			store.keys = append(store.keys, keyEntry{open: func(password string) (crypto.PrivateKey, error) {
 				switch label {

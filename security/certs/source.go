@@ -52,6 +52,8 @@ type digest [2][sha256.Size]byte
 type loaded struct {
 	server, client *tls.Config
 	chains         [][]*x509.Certificate
+	keys           []tls.Certificate
+	skipped        []error
 }
 
 // NewSource reads the stores.
@@ -70,12 +72,16 @@ func (s *Source) Server() *tls.Config { return s.fresh().server }
 // Client returns the settings for a new connection to another node; see ForHost.
 func (s *Source) Client() *tls.Config { return s.fresh().client }
 
-// Leaves returns the certificates of the key store's private keys.
+// Leaves returns the certificates of the key store's private keys. The one that Client prefers is the first.
 func (s *Source) Leaves() []*x509.Certificate {
 	var leaves []*x509.Certificate
 	for _, chain := range s.fresh().chains {
 		leaves = append(leaves, chain[0])
 	}
+	now := s.now()
+	slices.SortStableFunc(leaves, func(a, b *x509.Certificate) int {
+		return flaws(a, x509.ExtKeyUsageClientAuth, now) - flaws(b, x509.ExtKeyUsageClientAuth, now)
+	})
 	return leaves
 }
 
@@ -125,7 +131,8 @@ func (s *Source) fresh() *loaded {
 // look uses the stores if they have changed, and logs the result. The caller holds mu.
 func (s *Source) look() {
 	s.looked = s.now()
-	before := s.current.Load()
+	before := s.current.Load().at(s.looked)
+	s.current.Store(before)
 	if err := s.reload(); err != nil && err.Error() != s.refusal {
 		s.refusal = err.Error()
 		s.logger.Warn("the old certificates stay in use", "err", err)
@@ -149,7 +156,10 @@ func (s *Source) reload() error {
 	s.seen = now
 	next, err := s.settings.succeed(s.current.Load(), keys, trust)
 	if err == nil {
-		s.current.Store(next)
+		s.current.Store(next.at(s.now()))
+		for _, why := range next.skipped {
+			s.logger.Warn("an entry of a store is skipped", "why", why)
+		}
 	}
 	return err
 }
@@ -173,11 +183,11 @@ func (s *Source) remind() {
 
 // succeed decodes the stores that replace `old`, which is nil at the start.
 func (s Settings) succeed(old *loaded, keys, trust []byte) (*loaded, error) {
-	common, err := s.decode(keys, trust)
+	common, skipped, err := s.decode(keys, trust)
 	if err != nil {
 		return nil, err
 	}
-	next := &loaded{client: s.forClient(common)}
+	next := &loaded{client: s.forClient(common), keys: common.Certificates, skipped: skipped}
 	if !s.ClientOnly {
 		if next.server, err = forServer(common, s.ClientAuth); err != nil {
 			return nil, err

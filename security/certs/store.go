@@ -72,11 +72,13 @@ func (s Store) explain(prefix, text string, err error) error {
 type contents struct {
 	keys    []keyEntry
 	trusted []*x509.Certificate
+	skipped []error // the entries that cannot be read
 }
 
 // keyEntry is a private key that may still be encrypted. A trust store can have one, and nobody knows its password.
 type keyEntry struct {
-	open func(password string) (crypto.PrivateKey, error)
+	alias string // only JKS tells it
+	open  func(password string) (crypto.PrivateKey, error)
 	// certificates has the certificate of the key and its issuers, in any order and among others.
 	certificates []*x509.Certificate
 }
@@ -95,42 +97,52 @@ func decodeStore(data []byte, password string) (contents, error) {
 	return decodePKCS12(data, password)
 }
 
-// ownCertificates returns the private keys of a key store, each with its chain.
-func ownCertificates(data []byte, password, keyPassword string) ([]tls.Certificate, error) {
+// ownCertificates returns the private keys of a key store, each with its chain. It skips those that it cannot use, if one remains.
+func ownCertificates(data []byte, password, keyPassword string) (own []tls.Certificate, skipped []error, _ error) {
 	store, err := decodeStore(data, password)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	if len(store.keys) == 0 {
-		return nil, errors.New("it has no private key")
+	skipped = store.skipped
+	for i, entry := range store.keys {
+		switch c, err := entry.certificate(cmp.Or(keyPassword, password)); {
+		case err == nil:
+			own = append(own, c)
+		case len(store.keys) == 1:
+			skipped = append(skipped, err)
+		default:
+			skipped = append(skipped, fmt.Errorf("private key %s: %w", cmp.Or(entry.alias, fmt.Sprint(i+1)), err))
+		}
 	}
-	var own []tls.Certificate
-	for _, entry := range store.keys {
-		if len(entry.certificates) == 0 {
-			return nil, errors.New("it has a private key, but no certificate")
-		}
-		key, err := entry.open(cmp.Or(keyPassword, password))
-		if err != nil {
-			return nil, err
-		}
-		signer, ok := key.(crypto.Signer)
-		if !ok {
-			return nil, errors.New("its private key cannot sign")
-		}
-		i := slices.IndexFunc(entry.certificates, func(c *x509.Certificate) bool {
-			public, ok := c.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
-			return ok && public.Equal(signer.Public())
-		})
-		if i < 0 {
-			return nil, errors.New("no certificate belongs to the private key")
-		}
-		c := tls.Certificate{PrivateKey: key, Leaf: entry.certificates[i]}
-		for _, link := range chainOf(c.Leaf, entry.certificates) {
-			c.Certificate = append(c.Certificate, link.Raw)
-		}
-		own = append(own, c)
+	if len(own) == 0 {
+		return nil, nil, cmp.Or(errors.Join(skipped...), errors.New("it has no private key"))
 	}
-	return own, nil
+	return own, skipped, nil
+}
+
+func (e keyEntry) certificate(password string) (c tls.Certificate, err error) {
+	if len(e.certificates) == 0 {
+		return c, errors.New("it has a private key, but no certificate")
+	}
+	if c.PrivateKey, err = e.open(password); err != nil {
+		return c, err
+	}
+	signer, ok := c.PrivateKey.(crypto.Signer)
+	if !ok {
+		return c, errors.New("its private key cannot sign")
+	}
+	i := slices.IndexFunc(e.certificates, func(c *x509.Certificate) bool {
+		public, ok := c.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
+		return ok && public.Equal(signer.Public())
+	})
+	if i < 0 {
+		return c, errors.New("no certificate belongs to the private key")
+	}
+	c.Leaf = e.certificates[i]
+	for _, link := range chainOf(c.Leaf, e.certificates) {
+		c.Certificate = append(c.Certificate, link.Raw)
+	}
+	return c, nil
 }
 
 // chainOf returns a certificate and those of its issuers that are among the candidates.
@@ -154,17 +166,17 @@ func issued(issuer, c *x509.Certificate) bool {
 }
 
 // authorities returns the certificates that a trust store trusts.
-func authorities(data []byte, password string) (*x509.CertPool, error) {
+func authorities(data []byte, password string) (_ *x509.CertPool, skipped []error, _ error) {
 	store, err := decodeStore(data, password)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if len(store.trusted) == 0 {
-		return nil, errors.New("it has no certificate")
+		return nil, nil, cmp.Or(errors.Join(store.skipped...), errors.New("it has no certificate"))
 	}
 	pool := x509.NewCertPool()
 	for _, c := range store.trusted {
 		pool.AddCert(c)
 	}
-	return pool, nil
+	return pool, store.skipped, nil
 }
