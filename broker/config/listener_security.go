@@ -110,3 +110,10 @@ func (v Values) given(key string) (string, bool) {
 	}
 	return "", false
 }
+
+// reachesTLS reports whether a listener uses a dynamic key of security, now or from its next start on. It reads the others only from the properties.
+func reachesTLS(key string, d *Def) bool {
+	prefix := strings.TrimSuffix(key, d.Name)
+	hasMechanism := strings.Count(prefix, ".") > strings.Count(ListenerPrefix(""), ".")
+	return strings.HasPrefix(d.Name, "ssl.") && d != SSLPrincipalMappingRules.def && prefix == strings.ToLower(prefix) && !hasMechanism
+}

@@ -158,6 +158,12 @@ func (d *Def) idle(normal string) bool { return !d.Applied && (d.Null || normal 
 // at run time, or "" if it has an effect. Kafka accepts unknown dynamic broker
 // keys. For an unknown key, the reason suggests the most similar known key.
 func (t *Defs) WithoutEffect(key, valid string) string {
+	if d, ok := dynamicDef(key); ok && ofSecurity(d) && d.Applied {
+		if reachesTLS(key, d) {
+			return ""
+		}
+		return withoutEffect
+	}
 	if d, ok := t.Lookup(key); ok {
 		if normal, err := d.Parse(valid); err == nil && d.idle(normal) {
 			return withoutEffect

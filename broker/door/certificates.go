@@ -3,7 +3,9 @@ package door
 import (
 	"fmt"
 	"log/slog"
+	"reflect"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"blumfeld/broker/config"
@@ -15,12 +17,29 @@ type Certificates struct {
 	// Sources has them by the name of the listener.
 	Sources   map[string]*certs.Source
 	listeners config.Listeners
+	logger    *slog.Logger
+	state     *atomic.Pointer[tlsState]
 }
+
+// tlsState has settings by the name of the listener. As in Kafka, only the stores of a running listener change.
+type tlsState struct {
+	started map[string]certs.Settings
+	wanted  map[string]certs.Settings // nil until the node knows its dynamic configuration
+}
+
+// withStores returns s with the stores of other settings.
+func withStores(s, of certs.Settings) certs.Settings {
+	s.Keys, s.Trust, s.KeyPassword = of.Keys, of.Trust, of.KeyPassword
+	return s
+}
+
+func sameButStores(a, b certs.Settings) bool { return reflect.DeepEqual(withStores(a, b), b) }
 
 // NewCertificates reads the stores.
 func NewCertificates(v config.Values, listeners config.Listeners, now func() time.Time, logger *slog.Logger) (Certificates, error) {
-	c := Certificates{make(map[string]*certs.Source), listeners}
-	for name, settings := range c.settings(v) {
+	c := Certificates{make(map[string]*certs.Source), listeners, logger, new(atomic.Pointer[tlsState])}
+	c.state.Store(&tlsState{started: c.settings(v)})
+	for name, settings := range c.state.Load().started {
 		source, err := certs.NewSource(settings, now, logger.With("listener", name))
 		if err != nil {
 			return Certificates{}, fmt.Errorf("listener %s: %w", name, err)
@@ -30,23 +49,43 @@ func NewCertificates(v config.Values, listeners config.Listeners, now func() tim
 	return c, nil
 }
 
-// Check returns an error if Apply would keep the old stores of a listener.
+// Check returns an error if Apply would keep the old stores of a listener, now or at the next start.
 func (c Certificates) Check(v config.Values) error {
 	for name, settings := range c.settings(v) {
-		if err := c.Sources[name].Check(settings); err != nil {
+		err := c.Sources[name].Check(settings)
+		if started := c.state.Load().started[name]; err == nil && !sameButStores(started, settings) {
+			err = c.Sources[name].Check(withStores(started, settings))
+		}
+		if err != nil {
 			return fmt.Errorf("listener %s: %w", name, err)
 		}
 	}
 	return nil
 }
 
-// Apply makes new connections use the dynamic configuration.
+// Apply makes new connections use the stores of the dynamic configuration. Only the first call also applies its other keys of TLS.
+// Calls must not overlap.
 func (c Certificates) Apply(v config.Values) {
 	if len(c.Sources) == 0 {
 		return
 	}
-	for name, settings := range c.settings(v) {
-		c.Sources[name].Set(settings)
+	old := c.state.Load()
+	next, first := &tlsState{old.started, c.settings(v)}, old.wanted == nil
+	if first {
+		next.started = next.wanted
+	}
+	c.state.Store(next)
+	for name, wanted := range next.wanted {
+		switch started := old.started[name]; {
+		case sameButStores(started, wanted):
+		case first:
+			c.logger.Warn("dynamic settings of TLS replace those in the properties", "listener", name, "client_auth", wanted.ClientAuth)
+			c.Sources[name].Set(withStores(wanted, started)) // they hold even if the dynamic stores are refused
+		case !sameButStores(old.wanted[name], wanted):
+			c.logger.Warn("the new settings of TLS take effect at the next start of this broker; only stores change while it runs",
+				"listener", name, "client_auth", started.ClientAuth, "next_client_auth", wanted.ClientAuth)
+		}
+		c.Sources[name].Set(withStores(next.started[name], wanted))
 	}
 }
 

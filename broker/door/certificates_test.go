@@ -1,0 +1,60 @@
+package door
+
+import (
+	"crypto/tls"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"blumfeld/broker/config"
+	"blumfeld/security/certs"
+)
+
+func TestOnlyStoresChangeBeforeARestart(t *testing.T) {
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	own, err := certs.NewAuthority("broker", time.Now(), time.Hour)
+	check(err)
+	renewed, err := own.Issue("broker", nil, time.Now(), time.Hour)
+	check(err)
+	v, _, err := config.Parse(config.Properties{
+		"listeners": "SSL://:9093", "inter.broker.listener.name": "SSL", "ssl.client.auth": "required", "ssl.truststore.certificates": own.CertificatePEM(),
+		"ssl.keystore.key": own.KeyPEM(), "ssl.keystore.certificate.chain": own.CertificatePEM(),
+	})
+	check(err)
+	listeners, err := v.Listeners()
+	check(err)
+	var log strings.Builder
+	var c Certificates
+	step := func(start bool, dynamic map[string]string, auth tls.ClientAuthType, shown certs.Pair, line string) {
+		t.Helper()
+		if log.Reset(); start {
+			c, err = NewCertificates(v, listeners, time.Now, slog.New(slog.NewTextHandler(&log, nil)))
+			check(err)
+		}
+		for range 2 {
+			c.Apply(v.With(dynamic, nil))
+		}
+		got := c.Sources["SSL"].Server()
+		if shows := got.Certificates[0].Leaf.Equal(shown.Certificate); got.ClientAuth != auth || !shows || strings.Count(log.String(), line) != 1 {
+			t.Errorf("%v, want %v; the right certificate: %v; want %q once in the log:\n%s", got.ClientAuth, auth, shows, line, &log)
+		}
+	}
+	const prefix = "listener.name.ssl."
+	for _, key := range []string{"ssl.client.auth", prefix + "ssl.client.auth"} {
+		open := map[string]string{key: "none", prefix + "ssl.keystore.key": renewed.KeyPEM(), prefix + "ssl.keystore.certificate.chain": renewed.CertificatePEM()}
+		step(true, nil, tls.RequireAndVerifyClientCert, own, "")
+		step(false, open, tls.RequireAndVerifyClientCert, renewed, "at the next start")
+		step(true, open, tls.NoClientCert, renewed, "replace those in the properties")
+		step(false, nil, tls.NoClientCert, own, "at the next start")
+		step(true, map[string]string{key: "requested", prefix + "ssl.keystore.key": "torn"}, tls.VerifyClientCertIfGiven, own, "stay in use")
+	}
+	if c.Check(v.With(map[string]string{prefix + "ssl.enabled.protocols": "TLSv1"}, nil)) == nil {
+		t.Error("a setting is accepted that the next start cannot use")
+	}
+}
