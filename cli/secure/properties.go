@@ -141,8 +141,8 @@ func Complete(given config.Properties) config.Properties {
 	return p
 }
 
-// CheckOpen returns an error if these properties would let everybody at data that --secure has protected. With an authorizer in them,
-// the user has taken over.
+// CheckOpen returns an error if these properties would let everybody at data that --secure has protected, or cannot work without the flag.
+// With an authorizer in them, the user has taken over.
 func CheckOpen(p config.Properties) error {
 	v, _, _ := config.Parse(p)
 	if v.Policy() != nil {
@@ -154,7 +154,21 @@ func CheckOpen(p config.Properties) error {
 				dir, filepath.Join(dir, ownFolder))
 		}
 	}
+	if lacksFlag(p) {
+		return errors.New("the listener " + protocol + " needs a certificate and users: add --secure, as on each node of a secure cluster, " +
+			"or set ssl.keystore.location and the other properties of docs/security.md")
+	}
 	return nil
+}
+
+// lacksFlag reports whether the properties have the listener of --secure, and no sign that the user sets it up.
+func lacksFlag(p config.Properties) bool {
+	for key := range p {
+		if strings.Contains(key, "ssl.") || strings.Contains(key, "sasl.") || key == config.ListenerSecurityProtocolMap.Name() {
+			return false
+		}
+	}
+	return slices.Contains(names(p[config.ListenersKey.Name()]), protocol)
 }
 
 // hasAuthority tells our folder from another one with its name. In doubt the folder is ours.

@@ -108,3 +108,14 @@ func TestCrash(t *testing.T) {
 		}
 	}
 }
+
+func TestForgottenFlag(t *testing.T) {
+	p := config.Properties{"log.dirs": t.TempDir(), "listeners": "SASL_SSL://:9092"}
+	if err := CheckOpen(p); err == nil || !strings.Contains(err.Error(), "add --secure") {
+		t.Errorf("got %v, want a hint at the flag", err)
+	}
+	p["listener.name.sasl_ssl.ssl.keystore.location"] = "broker.p12"
+	if err := CheckOpen(p); err != nil {
+		t.Errorf("with a key store: %v", err)
+	}
+}
