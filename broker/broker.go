@@ -86,6 +86,7 @@ type Started struct {
 	Dirs       []string // the directories with the node's data
 	NodeID     int32
 	Duration   time.Duration // of the start: from the call of Run to the call of Ready
+	Joined     bool          // the node is a member of a joined cluster
 }
 
 // Run runs a broker until ctx ends. Then it finishes the current requests, flushes the logs and marks the shutdown as

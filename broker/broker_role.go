@@ -87,7 +87,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 		}
 	}))
 	err := topics.finish(ctx, settings.RegistrationTimeout(v))
-	return Started{NodeID: settings.NodeID(v), Address: site.address(), Console: site.consoleURL(n.webListeners()), Dirs: v.LogDirs()}, err
+	return Started{NodeID: settings.NodeID(v), Address: site.address(), Console: site.consoleURL(n.webListeners()), Dirs: v.LogDirs(), Joined: v.Joined()}, err
 }
 
 // partitions has the replicas of a broker, and the parts that compact and copy them.

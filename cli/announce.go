@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"blumfeld/broker"
+	"blumfeld/broker/config"
 )
 
 // announce prints the lines that say that the node is ready. The packages in integration/dist read the address from the first line. They may then
@@ -24,8 +25,22 @@ func announce(w io.Writer, s broker.Started, needsPassword bool, instructions st
 	case needsPassword:
 		console = "To see topics and records in a browser, start the container with -e " + passwordVariable + "=...\n"
 	}
+	if s.Joined {
+		console += fmt.Sprintf("This broker has joined its cluster as node %d.\n", s.NodeID)
+	}
 	fmt.Fprintf(w, "Blumfeld serves on %s in %s, data in %s; try: kcat -b %s -L\n%s",
 		s.Address, s.Duration.Round(time.Millisecond), strings.Join(s.Dirs, ","), s.Address, console+instructions)
+}
+
+// notes returns what a user would not expect of this start. They have lines of their own, because scripts rely on the first line.
+func (o options) notes(hasFile bool) (lines string) {
+	if hasFile && !o.temporary && o.properties[config.ListenersKey.Name()] == "" {
+		lines = "Only this machine can connect, because the file sets no listeners. Kafka's default is listeners=PLAINTEXT://:9092\n"
+	}
+	if o.secure {
+		lines += "The kcat command above also needs the option -F below.\n"
+	}
+	return lines
 }
 
 // announceAsKafka prints messages of Kafka's log. Some programs wait for one of them, for example testcontainers.

@@ -34,9 +34,9 @@ func runNode(ctx context.Context, in *call.Call, f *flags, cmd *command, args []
 	}
 	o, err := f.options(cmd == nil, in.Env)
 	if err != nil {
-		return err
+		return explainListeners(err)
 	}
-	stdout := in.Out
+	stdout, notes := in.Out, o.notes(f.file != "")
 	level := new(slog.LevelVar)
 	level.Set(o.logLevel)
 	logger := newLogger(in.Err, level, json)
@@ -52,7 +52,7 @@ func runNode(ctx context.Context, in *call.Call, f *flags, cmd *command, args []
 	}
 	values, warnings, err := config.Parse(o.properties)
 	if err != nil {
-		return err
+		return explainListeners(err)
 	}
 	for _, w := range append(o.warnings, warnings...) {
 		logger.Warn(w.Text, "key", w.Key)
@@ -78,7 +78,7 @@ func runNode(ctx context.Context, in *call.Call, f *flags, cmd *command, args []
 		HasVoter:     etcd.HasMember,
 		DiscardVoter: etcd.Discard,
 		Ready: func(s broker.Started) {
-			announce(stdout, s, o.container && !o.secure, instructions)
+			announce(stdout, s, o.container && !o.secure, notes+instructions)
 			if o.container {
 				announceAsKafka(stdout, s)
 			}

@@ -54,7 +54,7 @@ func RecoverQuorum(ctx context.Context, o Options, force func(context.Context, F
 	}
 	if nodeID == "" {
 		fmt.Fprintf(out, "Nothing has changed. If the majority is lost for good, stop all nodes, and choose the controller with the highest term, then entry.\n"+
-			"If it is this one, run the command again as: blumfeld recover-quorum %d\n", survivor.NodeID)
+			"If it is this one, run the command again with the same flags, and add its id: recover-quorum %d\n", survivor.NodeID)
 		return nil
 	}
 	fmt.Fprintf(out, "Controller %d is now the only one. Start it first, and restart all other nodes. Do not run this command on another controller.\n", survivor.NodeID)
