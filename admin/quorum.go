@@ -5,7 +5,9 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"net"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -29,6 +31,7 @@ type Voter struct {
 	Directory [16]byte // zero: unknown
 	Missing   bool     // the leader does not hear from it
 	Lag       int64    // entries of the metadata log that it lacks; -1: unknown
+	Address   string   // host:port for the other nodes; "": unknown
 }
 
 // Quorum returns the controllers. The seeds may be brokers or controllers.
@@ -52,17 +55,23 @@ func (c *Client) Quorum(ctx context.Context) (*Quorum, error) {
 		return nil, errors.New("the response to DescribeQuorum does not describe the metadata log")
 	}
 	log := out.Topics[0].Partitions[0]
-	return newQuorum(log), refused(log.ErrorCode, log.ErrorMessage)
+	return newQuorum(log, out.Nodes), refused(log.ErrorCode, log.ErrorMessage)
 }
 
-func newQuorum(log kmsg.DescribeQuorumResponseTopicPartition) *Quorum {
+func newQuorum(log kmsg.DescribeQuorumResponseTopicPartition, nodes []kmsg.DescribeQuorumResponseNode) *Quorum {
+	addresses := make(map[int32]string)
+	for _, n := range nodes {
+		if len(n.Listeners) > 0 {
+			addresses[n.NodeID] = net.JoinHostPort(n.Listeners[0].Host, strconv.Itoa(int(n.Listeners[0].Port)))
+		}
+	}
 	q := &Quorum{Leader: log.LeaderID, Epoch: log.LeaderEpoch, observers: log.Observers}
 	now := int64(-1) // by the leader's clock, which can differ from ours
 	for _, v := range log.CurrentVoters {
 		now = max(now, v.LastFetchTimestamp)
 	}
 	for _, v := range log.CurrentVoters {
-		voter := Voter{ID: v.ReplicaID, Directory: v.ReplicaDirectoryID, Missing: true, Lag: -1}
+		voter := Voter{ID: v.ReplicaID, Directory: v.ReplicaDirectoryID, Missing: true, Lag: -1, Address: addresses[v.ReplicaID]}
 		if v.LogEndOffset >= 0 {
 			voter.Missing, voter.Lag = now-v.LastFetchTimestamp > absence.Milliseconds(), max(log.HighWatermark-v.LogEndOffset, 0)
 		}

@@ -3,11 +3,13 @@ package api
 import (
 	"context"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"blumfeld/broker/config"
 	"blumfeld/controller/metadata"
 )
 
@@ -21,8 +23,7 @@ import (
 // A node that is only a broker forwards the request to the active controller, as in Kafka. If
 // this controller does not answer, the broker responds with its own knowledge.
 //
-// Deviation: the response lists the controllers without the addresses of their
-// listeners.
+// Deviation: a single node lists no listener, because it has none for its controller.
 
 // describeQuorumTimeout is longer than the active controller waits for the other controllers.
 const describeQuorumTimeout = time.Second
@@ -82,6 +83,9 @@ func quorum(ctx context.Context, d *Deps) (p kmsg.DescribeQuorumResponseTopicPar
 		p.CurrentVoters = append(p.CurrentVoters, o)
 		node := kmsg.NewDescribeQuorumResponseNode()
 		node.NodeID = v.NodeID
+		if names := config.ControllerListenerNames.Of(d.Config); len(names) > 0 && v.Host != "" && !d.alone() {
+			node.Listeners = []kmsg.DescribeQuorumResponseNodeListener{{Name: strings.ToUpper(names[0]), Host: v.Host, Port: uint16(v.Port)}}
+		}
 		nodes = append(nodes, node)
 	}
 	return p, nodes

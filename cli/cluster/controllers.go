@@ -29,6 +29,7 @@ type controller struct {
 	State     string `json:"state"`
 	Lag       int64  `json:"lag"` // -1: unknown
 	Directory string `json:"directory_id"`
+	Address   string `json:"address"` // "": unknown, or a single node
 }
 
 func controllersOf(q *admin.Quorum) (all []controller) {
@@ -36,7 +37,7 @@ func controllersOf(q *admin.Quorum) (all []controller) {
 		return nil
 	}
 	for _, v := range q.Voters {
-		row := controller{ID: v.ID, State: standby, Lag: v.Lag}
+		row := controller{ID: v.ID, State: standby, Lag: v.Lag, Address: v.Address}
 		if v.Missing {
 			row.State = missing
 		} else if v.ID == q.Leader {
@@ -51,13 +52,13 @@ func controllersOf(q *admin.Quorum) (all []controller) {
 }
 
 func controllerTable(t *terminal.Terminal, rows []controller) error {
-	table := t.Table("controller", "state", "lag", "directory")
+	table := t.Table("controller", "state", "lag", "directory", "address")
 	for _, v := range rows {
 		lag := ""
 		if v.Lag >= 0 {
 			lag = fmt.Sprint(v.Lag)
 		}
-		table.Row(v.ID, v.State, lag, v.Directory)
+		table.Row(v.ID, v.State, lag, v.Directory, v.Address)
 	}
 	return table.Flush()
 }

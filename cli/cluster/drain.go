@@ -109,6 +109,9 @@ func (m *mover) awaitDrain(ctx context.Context, id int32) error {
 		}
 		most = max(most, n.Replicas)
 		part, text = float64(most-n.Replicas)/float64(most+1), terminal.Count(n.Replicas, "replica")+" left"+copying(s.Running)
+		if n.Replicas == 0 {
+			text = "removing the empty broker"
+		}
 		if slices.Contains(s.Draining, id) {
 			listed = time.Now()
 		}

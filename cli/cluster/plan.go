@@ -32,6 +32,10 @@ func (g goal) plan(l *admin.Layout, dirs []admin.Dir) ([]admin.Move, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Only a partition that the user has named loses replicas without --replicas.
+	if len(g.partitions) > 0 && len(partitions) == 1 && g.replicas == 0 && len(g.to) < len(partitions[0].Replicas) {
+		g.replicas = len(g.to)
+	}
 	r := placement.Request{Brokers: brokers, Factor: g.replicas, Spread: len(g.to) > 0 || len(g.off) == 0 && g.replicas == 0}
 	current := make(map[admin.Place][]int32)
 	for _, p := range partitions {

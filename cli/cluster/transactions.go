@@ -88,7 +88,11 @@ func transactionsCommand(c *call.Call) *cobra.Command {
 				return err
 			})
 			if err == nil {
-				err = printList(c, transactionRows(known, hanging), "There is no such transaction.", transactionTable)
+				none := "There are no open transactions."
+				if onlyHanging {
+					none = "There are no hanging transactions."
+				}
+				err = printList(c, transactionRows(known, hanging), none, transactionTable)
 			}
 			if err != nil {
 				return err
