@@ -96,7 +96,7 @@ func (m Machine) bitnamiUsers(namesVariable, passwordsVariable, defaultName stri
 	return users, nil
 }
 
-func (s *Setup) readBitnamiSASL(ls config.Listeners) error {
+func (s *Setup) readBitnamiSASL(v config.Values, ls config.Listeners) error {
 	m := s.machine
 	s.add(config.SASLEnabledMechanisms.Name(), "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512")
 	if file := m.bitnamiFile("kafka_jaas.conf"); m.exists(file) {
@@ -106,6 +106,10 @@ func (s *Setup) readBitnamiSASL(ls config.Listeners) error {
 	if err != nil {
 		return err
 	}
+	ofBrokers, ofControllers := v.NodeListeners(ls)
+	if config.ControllerListenerPlaintext.Of(v) == config.PlaintextUse {
+		ofControllers = config.NodeListener{}
+	}
 	scram := map[string]passwords{sasl.ScramSHA256: {}, sasl.ScramSHA512: {}}
 	for i, l := range slices.Concat(ls.Bound, ls.Controller) {
 		if !l.HasSASL() {
@@ -114,10 +118,10 @@ func (s *Setup) readBitnamiSASL(ls config.Listeners) error {
 		var own passwords // with which this node logs in
 		users := make(passwords)
 		if i >= len(ls.Bound) {
-			own, err = m.bitnamiUsers("KAFKA_CONTROLLER_USER", "KAFKA_CONTROLLER_PASSWORD", "controller_user", false)
+			own, err = s.bitnamiLogin("KAFKA_CONTROLLER_USER", "KAFKA_CONTROLLER_PASSWORD", "controller_user", l, ofControllers)
 			s.addGiven(config.ListenerPrefix(l.Name)+config.SASLEnabledMechanisms.Name(), s.Properties[config.SASLMechanismControllerProtocol.Name()])
 		} else if maps.Copy(users, clients); l.Name == ls.InterBroker {
-			own, err = m.bitnamiUsers("KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD", "user", false)
+			own, err = s.bitnamiLogin("KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD", "user", l, ofBrokers)
 		}
 		if err != nil {
 			return err
@@ -147,6 +151,17 @@ func (s *Setup) readBitnamiSASL(ls config.Listeners) error {
 	}
 	s.addGiven(config.BootstrapUsers.Name(), strings.Join(entries, " "))
 	return nil
+}
+
+// bitnamiLogin returns this node's own user on a listener. If the node dials this listener, it needs one, or a login from another source.
+func (s *Setup) bitnamiLogin(nameVariable, passwordVariable, defaultName string, l config.Listener, dialed config.NodeListener) (passwords, error) {
+	own, err := s.machine.bitnamiUsers(nameVariable, passwordVariable, defaultName, false)
+	_, isSCRAM := sasl.HashOf(dialed.Mechanism)
+	other := s.LoginFile + jaas.JavaOf(s.machine.get)[jaas.FileProperty] + s.Properties[config.JAASKey(l.Name, dialed.Mechanism)]
+	if err == nil && len(own) == 0 && other == "" && l.Name == dialed.Name && (isSCRAM || dialed.Mechanism == sasl.Plain) {
+		err = fmt.Errorf("the nodes log in at the listener %s: set %s and %s; there is no default password", l.Name, nameVariable, passwordVariable)
+	}
+	return own, err
 }
 
 // jaasLine returns a line with at most one login of this node, and the users of the mechanism PLAIN.

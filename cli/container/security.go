@@ -52,7 +52,7 @@ func (s *Setup) completeSecurity() error {
 		err = s.readBitnamiTLS(all)
 	}
 	if hasSASL && err == nil && s.forBitnami("KAFKA_CLIENT_USERS", "KAFKA_CLIENT_USERS_FILE") {
-		err = s.readBitnamiSASL(ls)
+		err = s.readBitnamiSASL(v, ls)
 	}
 	return err
 }

@@ -75,3 +75,19 @@ func TestUsersOfBitnami(t *testing.T) {
 		t.Errorf("users without passwords: %v", err)
 	}
 }
+
+func TestBitnamiWithoutLoginsOfNodes(t *testing.T) {
+	const (
+		single = "KAFKA_CFG_LISTENERS=IN://:1,CONTROLLER://:2;KAFKA_CFG_INTER_BROKER_LISTENER_NAME=IN;KAFKA_CLIENT_PASSWORDS=p;" +
+			"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=IN:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT;" +
+			"KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL=PLAIN;KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN"
+		cluster = single + ";KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=1@a:2,2@b:2"
+	)
+	runCases(t, map[string]startCase{
+		"single node": {variables: single},
+		"controllers": {variables: cluster + ";KAFKA_INTER_BROKER_PASSWORD=p", err: "set KAFKA_CONTROLLER_USER and KAFKA_CONTROLLER_PASSWORD"},
+		"brokers":     {variables: cluster + ";KAFKA_CONTROLLER_PASSWORD=p", err: "set KAFKA_INTER_BROKER_USER and KAFKA_INTER_BROKER_PASSWORD"},
+		"own line":    {variables: cluster + ";KAFKA_CONTROLLER_PASSWORD=p;KAFKA_CFG_LISTENER_NAME_IN_PLAIN_SASL_JAAS_CONFIG=line"},
+		"login file":  {variables: cluster + ";KAFKA_OPTS=-Djava.security.auth.login.config=/a"},
+	})
+}

@@ -51,10 +51,11 @@ func (s *Setup) Complete() error {
 	if err := s.completeListeners(); err != nil {
 		return err
 	}
-	if err := s.completeSecurity(); err != nil {
+	if err := s.completeData(); err != nil {
 		return err
 	}
-	return s.completeData()
+	s.readDebeziumID()
+	return s.completeSecurity()
 }
 
 // CompleteAsEarlier adds the defaults of the versions that knew only the primary settings.

@@ -26,7 +26,11 @@ func Properties(env []string, prefix string) (p config.Properties, warnings []co
 		text := "the broker ignores this variable, because Kafka has no property " + property
 		switch known, similar := config.Known(property); {
 		case known:
-			p[property] = value
+			var differs bool
+			if p[property], differs = unescaped(property, value); differs {
+				warnings = append(warnings, config.Warning{Key: name, Text: "the broker takes this value as it is, but Kafka's images read its " +
+					`backslashes as escapes: if it was written for them, leave the escapes out, and write \ for \\`})
+			}
 		case bitnamiAliases()[name] != "" && isBitnami(env):
 		case slices.ContainsFunc(secretVariables(), func(v secretVariable) bool { return v.name == name }), strings.HasPrefix(name, "KAFKA_TLS_"):
 		case similar != "":
