@@ -31,6 +31,7 @@ func joinGroup(_ context.Context, d *Deps, r *Request) Reply {
 	join.SessionTimeoutMs, join.RebalanceTimeoutMs = in.SessionTimeoutMillis, in.RebalanceTimeoutMillis
 	join.ProtocolType, join.Reason = in.ProtocolType, valueOf(in.Reason)
 	join.RequireKnownMemberID, join.SupportsSkipAssignment = r.Version >= 4, r.Version >= 9
+	join.MinInitialDelayMs = r.Software.minInitialDelayMs
 	if r.Version == 0 {
 		join.RebalanceTimeoutMs = in.SessionTimeoutMillis
 	}

@@ -91,6 +91,7 @@ type Request struct {
 	ClientHost string // address of the client, without port
 	LocalHost  string // host with which the client reaches this broker, without port
 	Received   time.Time
+	Software   Software
 	// Sender is the broker that has opened the connection. It is nil, except on the controller listener.
 	Sender *Sender
 	// Reserve reserves memory for the next bytes of the response. The argument `size` is the number of these bytes. Reserve waits
@@ -226,6 +227,7 @@ func Table() []API {
 		serve(91, 0, 0, onGroup(acl.Read), alterShareGroupOffsets),
 		serve(92, 0, 0, onGroup(acl.Delete), deleteShareGroupOffsets),
 		serve(93, 0, 0, onGroup(acl.Read), streamsGroupTopologyDescriptionUpdate),
+		serve(94, 0, 0, onCluster(acl.Alter), unregisterController),
 	}
 }
 
@@ -241,6 +243,7 @@ func ControllerTable() []API {
 		serve(63, 0, 2, onCluster(acl.ClusterAction), brokerHeartbeat),
 		serve(80, 0, 1, onCluster(acl.Alter, acl.ClusterAction), addRaftVoter),
 		serve(81, 0, 0, onCluster(acl.Alter, acl.ClusterAction), removeRaftVoter),
+		serve(94, 0, 0, onCluster(acl.Alter, acl.ClusterAction), unregisterController),
 	}
 }
 

@@ -44,29 +44,15 @@ func TestTableVersionsAreKafkas(t *testing.T) {
 	}
 }
 
-// notYet holds the APIs of Apache Kafka 4.4.0's broker that this broker does not serve.
-// They are grouped by the feature that is missing.
-var notYet = map[string][]int16{
-	"several controllers": {94},
-}
-
-// TestTableIsComplete checks that each API is either served or in notYet.
+// TestTableIsComplete checks that each API of Kafka's broker is served.
 func TestTableIsComplete(t *testing.T) {
 	known := make(map[int16]bool)
 	for _, a := range Table() {
 		known[a.Key] = true
 	}
-	for what, keys := range notYet {
-		for _, key := range keys {
-			if known[key] {
-				t.Errorf("key %d is served, but notYet lists it under %s", key, what)
-			}
-			known[key] = true
-		}
-	}
 	for key := range kafkaVersions {
 		if !known[key] {
-			t.Errorf("key %d (%s) is neither served nor in notYet", key, kmsg.NameForKey(key))
+			t.Errorf("key %d (%s) is not served", key, kmsg.NameForKey(key))
 		}
 	}
 }

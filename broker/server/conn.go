@@ -38,6 +38,7 @@ type conn struct {
 	raw       syscall.RawConn // nil unless `stream` is a TCP socket, or a door.TLSConn on one
 	door      *door.Door      // nil if the client need not authenticate
 	identity  api.Identity
+	software  api.Software
 	session   *sasl.Session // nil without SASL
 	proxy     *api.Proxy    // nil unless the client speaks for a visitor of the console
 	account   api.Account
@@ -353,7 +354,8 @@ func (c *conn) handle(ctx, waits context.Context, frame []byte) (err error) {
 	if err := pr.Decode(); err != nil {
 		return err
 	}
-	r := &api.Request{Request: pr, Identity: c.identity, SASL: c.session, Listener: c.listener, ClientHost: c.host, LocalHost: c.local, Received: c.s.opts.Now(), Sender: c.sender, Reserve: c.handlerReserve}
+	c.software.Learn(pr.Body)
+	r := &api.Request{Request: pr, Software: c.software, Identity: c.identity, SASL: c.session, Listener: c.listener, ClientHost: c.host, LocalHost: c.local, Received: c.s.opts.Now(), Sender: c.sender, Reserve: c.handlerReserve}
 	if err := errors.Join(c.checkSession(r), c.speakForVisitor(r)); err != nil {
 		if free != nil {
 			free()

@@ -98,7 +98,7 @@ func (g *Group) addMember(r joining, id string) {
 	g.insert(&member{
 		Member: Member{ID: id, InstanceID: r.InstanceID, ClientID: r.ClientID, ClientHost: r.ClientHost,
 			RebalanceMs: r.RebalanceTimeoutMs, SessionMs: r.SessionTimeoutMs, Protocols: r.Protocols},
-		join: r.to, isNew: true, deadline: g.wakeBy(g.now.Add(newMemberJoinTimeout)),
+		join: r.to, isNew: true, deadline: g.wakeBy(g.now.Add(newMemberJoinTimeout)), minInitialDelayMs: r.MinInitialDelayMs,
 	})
 	g.rebalanceOrComplete()
 }

@@ -29,6 +29,8 @@ type member struct {
 	// newMemberJoinTimeout.
 	isNew    bool
 	deadline time.Time // end of the session; zero: no session runs
+
+	minInitialDelayMs int32 // see JoinRequest
 }
 
 // Metadata returns the metadata of the member for a protocol.

@@ -46,7 +46,11 @@ func (g *Group) prepareRebalance() {
 	g.transition(PreparingRebalance)
 	switch {
 	case initial:
-		delay := time.Duration(g.cfg.InitialRebalanceDelayMs) * time.Millisecond
+		delayMs := g.cfg.InitialRebalanceDelayMs
+		for _, m := range g.members {
+			delayMs = max(delayMs, m.minInitialDelayMs)
+		}
+		delay := time.Duration(delayMs) * time.Millisecond
 		g.newMemberAdded = false
 		g.joinTimer = joinTimer{at: g.wakeBy(g.now.Add(delay)), initial: true, delay: delay, remaining: max(g.rebalanceTimeout()-delay, 0)}
 	case g.allJoined():

@@ -22,6 +22,8 @@ type JoinRequest struct {
 	// SupportsSkipAssignment means that the response can tell a returning static leader not to compute an assignment (KIP-814,
 	// since v9).
 	SupportsSkipAssignment bool
+	// MinInitialDelayMs raises Config.InitialRebalanceDelayMs if this is the first member of an Empty group, and so its leader.
+	MinInitialDelayMs int32
 }
 
 // JoinResponse is the response to a JoinRequest. Generation is -1 if Err is set.
