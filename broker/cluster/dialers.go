@@ -3,6 +3,7 @@ package cluster
 import (
 	"crypto/tls"
 	"fmt"
+	"time"
 
 	"blumfeld/broker/config"
 	"blumfeld/broker/peer"
@@ -52,5 +53,6 @@ func (n *node) nodeDialer(protocol string) peer.Dialer {
 	keyring := n.opts.Join.Keyring
 	return peer.Dialer{Network: n.opts.Network, Security: &peer.Security{
 		Listener: n.listeners.InterBroker, Logger: n.opts.Logger, TLS: func() (*tls.Config, error) { return keyring.ClientTLS(protocol), nil },
+		Grace: 5 * time.Second, // a drained node is refused until it has learned of its removal
 	}}
 }

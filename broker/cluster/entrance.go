@@ -45,7 +45,11 @@ func (e *entrance) receive(ctx context.Context, nc net.Conn) {
 	secured, err := e.door.ShakeHands(nc, e.serverTLS(nc))
 	if err != nil {
 		if _, isNetwork := errors.AsType[*net.OpError](err); !isNetwork && !errors.Is(err, io.EOF) && e.keyring.Expects() {
-			e.logger.Warn("a node is not admitted", "peer", nc.RemoteAddr(), "err", err)
+			level := slog.LevelWarn
+			if errors.Is(err, join.ErrNoMember) { // each drained node calls until it has learned of its removal
+				level = slog.LevelInfo
+			}
+			e.logger.Log(ctx, level, "a node is not admitted", "peer", nc.RemoteAddr(), "err", err)
 		}
 		nc.Close()
 		return

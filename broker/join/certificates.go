@@ -48,13 +48,16 @@ func due(c *x509.Certificate, now time.Time) bool {
 	return now.Before(c.NotBefore) || now.Add(renewBefore).After(c.NotAfter)
 }
 
+// ErrNoMember refuses a node that has a certificate of the cluster, but is not in the roster.
+var ErrNoMember = errors.New("is not a member of the cluster")
+
 // check returns why the owner of a certificate is no member, or nil. It ignores the dates.
 func (s *standing) check(c *x509.Certificate) error {
 	if c.CheckSignatureFrom(s.authority) != nil {
 		return errors.New("its certificate is not that of a node of this cluster")
 	}
 	if _, ok := s.roster.byKey(keyOf(c.PublicKey)); !ok {
-		return fmt.Errorf("%s is not a member of the cluster", c.Subject.CommonName)
+		return fmt.Errorf("%s %w", c.Subject.CommonName, ErrNoMember)
 	}
 	return nil
 }

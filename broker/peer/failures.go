@@ -21,6 +21,7 @@ type failures struct {
 	mu       sync.Mutex
 	reported map[string]time.Time // by address
 	hangsUp  map[string]time.Time // since when, by address
+	refused  time.Time            // the first refusal of this node's certificate in the last reportEvery
 }
 
 // add reports whether a failure is worth a line.
@@ -46,6 +47,16 @@ func (f *failures) add(address string, err error) bool {
 	}
 	f.reported[address] = time.Now()
 	return true
+}
+
+// refusedFor notes a refusal of this node's certificate, and returns for how long they have come.
+func (f *failures) refusedFor() time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if time.Since(f.refused) >= reportEvery {
+		f.refused = time.Now()
+	}
+	return time.Since(f.refused)
 }
 
 func (f *failures) succeed(address string) {

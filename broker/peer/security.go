@@ -30,6 +30,8 @@ type Security struct {
 	TLS    func() (*tls.Config, error)
 	SASL   sasl.Mechanism // nil without SASL
 	Logger *slog.Logger   // gets the failures; nil if the caller of Dial reports them
+	// Grace is how long others may refuse this node's certificate without a line.
+	Grace time.Duration
 
 	failures failures
 }
@@ -46,7 +48,7 @@ type securedConn struct {
 // Read reports the refusal of this node's certificate, which TLS 1.3 sends only after the handshake.
 func (c *securedConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" {
+	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" && c.security.failures.refusedFor() >= c.security.Grace {
 		c.security.report(c.address, err)
 	}
 	return n, err
