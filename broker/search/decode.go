@@ -79,7 +79,9 @@ func (d *decoder) part(ctx context.Context, f codec.Framed, isKey bool, buf *[]b
 	if s == nil {
 		return nil, true, nil
 	}
-	*buf, err = s.AppendJSON((*buf)[:0], f, min(minJSON+jsonGrowth*len(f.Data), maxJSON))
+	o := codec.Output{JSON: (*buf)[:0], Limit: min(minJSON+jsonGrowth*len(f.Data), maxJSON), Plain: true}
+	err = s.Decode(&o, f)
+	*buf = o.JSON[:min(len(o.JSON), o.Limit)]
 	if err != nil && !errors.Is(err, codec.ErrLong) {
 		return nil, true, nil
 	}

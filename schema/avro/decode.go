@@ -22,6 +22,7 @@ func decode(t *avroType, o *codec.Output, f codec.Framed) error {
 		return o.Full()
 	}
 	r := avroReader{in: f.Data, Output: o}
+	r.trial.steps = max(maxSteps-baseTrialSteps-trialStepsPerByte*len(f.Data), 0)
 	if err := r.value(t, 0); err != nil {
 		return err
 	}
@@ -36,6 +37,7 @@ func decode(t *avroType, o *codec.Output, f codec.Framed) error {
 type avroReader struct {
 	in []byte
 	*codec.Output
+	trial encoder // tells which branches need their name
 }
 
 func (r *avroReader) value(t *avroType, depth int) error {
@@ -87,11 +89,7 @@ func (r *avroReader) value(t *avroType, depth int) error {
 		}
 		r.Raw(t.quoted[i])
 	case avroUnion:
-		i, err := r.index(len(t.types))
-		if err != nil {
-			return err
-		}
-		return r.value(t.types[i], depth+t.types[i].levels())
+		return r.union(t, depth)
 	case avroRecord:
 		return r.record(t, depth)
 	case avroArray, avroMap:

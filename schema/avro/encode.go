@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"blumfeld/schema/codec"
+	"blumfeld/schema/internal/spelling"
 )
 
 // dialect is a way to write values as JSON.
@@ -27,7 +28,8 @@ const (
 type encoder struct {
 	out      []byte
 	steps    int
-	defaults int // how many missing fields it has filled in
+	defaults int  // how many missing fields it has filled in
+	strict   bool // integers and times must be spelled as Decode writes them
 }
 
 // misfit is why a value cannot be encoded. Its text is made late, because most misfits only rule out a branch of a union.
@@ -112,12 +114,12 @@ func (e *encoder) integer(t *avroType, v *value, d dialect) (fits bool, err erro
 	var n int64
 	if layout, unit := timeLayout(t.logical); v.kind == jsonString && layout != "" && d == decoded {
 		e.steps += 20
-		if n, err = parseTime(v.text, layout, unit); err != nil {
+		if n, err = parseTime(v.text, layout, unit, e.strict); err != nil {
 			return false, err
 		}
-	} else if v.kind != jsonInteger {
+	} else if v.kind != jsonInteger && (v.kind != jsonFraction || d != decoded || e.strict) {
 		return false, nil
-	} else if n, err = strconv.ParseInt(v.text, 10, 64); err != nil {
+	} else if n, err = strconv.ParseInt(spelling.Whole(v.text), 10, 64); err != nil {
 		return false, nil
 	}
 	e.long(n)
@@ -132,7 +134,7 @@ func (e *encoder) float(t *avroType, v *value, d dialect) (fits bool) {
 	if !v.isNumber() && (v.kind != jsonString || d == looseDefault) {
 		return false
 	}
-	f, err := strconv.ParseFloat(v.text, bits)
+	f, err := spelling.Float(v.text, bits)
 	if bits == 32 {
 		e.out = binary.LittleEndian.AppendUint32(e.out, math.Float32bits(float32(f)))
 	} else {
@@ -238,16 +240,34 @@ func (e *encoder) block(t *avroType, v *value, d dialect, depth int) *misfit {
 	return nil
 }
 
-// union takes the first branch that fits, of those that suit the value best. Only then does it look for the name of a branch in the value.
+// union tries other spellings only if no branch takes the value as it is written: 12.0 is a double before it is a long.
+func (e *encoder) union(t *avroType, v *value, d dialect, depth int) *misfit {
+	if d == decoded && !e.strict {
+		start, defaults := len(e.out), e.defaults
+		e.strict = true
+		m := e.branch(t, v, d, depth)
+		if e.strict = false; m == nil || e.exhausted() {
+			return m
+		}
+		e.out, e.defaults = e.out[:start], defaults
+	}
+	return e.branch(t, v, d, depth)
+}
+
+// branch takes the first branch that fits, of those that suit the value best. Only then does it look for the name of a branch in the value.
 //
 // Records of one shape can mean different things, so an object must leave no doubt: it fits one branch, or only one without defaults.
-func (e *encoder) union(t *avroType, v *value, d dialect, depth int) *misfit {
+func (e *encoder) branch(t *avroType, v *value, d dialect, depth int) *misfit {
 	start, defaults := len(e.out), e.defaults
 	end := start // of the bytes of the chosen branch
 	try := func(i int, v *value) *misfit {
 		e.out, e.defaults = e.out[:end], defaults
 		e.long(int64(i))
 		return e.value(t.types[i], v, d, depth+t.types[i].levels())
+	}
+	if i := t.namedBranch(v, branchMark); i >= 0 && d == decoded {
+		e.steps += i
+		return try(i, &v.items[0])
 	}
 	var best *misfit // of a branch that takes this kind of JSON
 	var chosen, rival *avroType
@@ -283,13 +303,8 @@ func (e *encoder) union(t *avroType, v *value, d dialect, depth int) *misfit {
 		e.steps += 20
 		best = &misfit{err: fmt.Errorf("it fits both %v and %v: name the branch, as in {%.100q: {…}}", chosen, rival, chosen.label())}
 	}
-	if d == decoded && v.kind == jsonObject && len(v.items) == 1 {
-		written := nameIn("", v.items[0].key)
-		for i, branch := range t.types {
-			if branch.kind.named() && branch.name == written || !branch.kind.named() && branch.kind.String() == v.items[0].key {
-				return try(i, &v.items[0])
-			}
-		}
+	if i := t.namedBranch(v, ""); i >= 0 && d == decoded {
+		return try(i, &v.items[0])
 	}
 	if best == nil {
 		return &misfit{t: t, v: v}

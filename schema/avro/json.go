@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"blumfeld/schema/codec"
+	"blumfeld/schema/internal/spelling"
 )
 
 type jsonKind uint8
@@ -92,7 +93,7 @@ func (p *jsonParser) syntax() error {
 	if p.at >= len(p.text) {
 		return errors.New("the JSON ends too early")
 	}
-	return fmt.Errorf("the JSON is invalid at byte %d: %.20q", p.at, p.text[p.at:])
+	return fmt.Errorf("the JSON is invalid at %s: %.20q", spelling.Place(p.text[:p.at]), p.text[p.at:])
 }
 
 // peek skips spaces and comments, and returns the next byte. At the end it returns 0.

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"blumfeld/schema/internal/spelling"
 )
 
 // maxDecimal is how many bytes a decimal number can have. Longer ones are shown as bytes, because their conversion takes long.
@@ -88,10 +90,14 @@ func timeOf(n int64, layout string, unit time.Duration) (at time.Time, ok bool) 
 }
 
 // parseTime is the reverse of timeOf.
-func parseTime(text, layout string, unit time.Duration) (int64, error) {
-	at, err := time.Parse(layout, text)
+func parseTime(text, layout string, unit time.Duration, strict bool) (int64, error) {
+	parse := spelling.Time
+	if strict {
+		parse = time.Parse
+	}
+	at, err := parse(layout, text)
 	if err != nil {
-		return 0, fmt.Errorf("%.40q is not written like %q", text, time.Date(2026, 1, 31, 14, 0, 0, 0, time.UTC).Format(layout))
+		return 0, err
 	}
 	if layout == dayLayout {
 		return at.Unix() / 86400, nil

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"blumfeld/schema/codec"
+	"blumfeld/schema/internal/spelling"
 )
 
 // Schemas and values can come from an attacker.
@@ -111,6 +112,9 @@ func (s *Schema) Validate(f codec.Framed) error {
 
 // Encode encodes JSON in the form that Decode writes. A union can also name its branch, as in {"string": "a"}. A missing field gets its default.
 func (s *Schema) Encode(json []byte, _ string) (indexes, data []byte, err error) {
+	if err := spelling.CheckUnicode(json); err != nil {
+		return nil, nil, &codec.Mismatch{Err: err}
+	}
 	var p jsonParser
 	v, err := p.parse(string(json))
 	if err != nil {

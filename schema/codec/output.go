@@ -20,6 +20,10 @@ var (
 type Output struct {
 	JSON  []byte
 	Limit int
+	// Plain leaves out the names of branches and messages that only an encoder needs. Then the path of a field does not depend on its value.
+	Plain bool
+	// Loss is set by a decoder if the JSON lacks a part of the value, and says which.
+	Loss string
 }
 
 func (o *Output) Full() error {
@@ -33,7 +37,11 @@ func (o *Output) Raw(text string) { o.JSON = append(o.JSON, text...) }
 
 // Text appends a string. Each invalid byte becomes the character U+FFFD. If the string is longer than the limit, its end is missing.
 func (o *Output) Text(s []byte) {
-	o.JSON = AppendQuoted(o.JSON, s[:min(len(s), max(o.Limit-len(o.JSON), 0)+1)])
+	s = s[:min(len(s), max(o.Limit-len(o.JSON), 0)+1)]
+	if !IsUTF8(s) {
+		o.Loss = "a string is not UTF-8"
+	}
+	o.JSON = AppendQuoted(o.JSON, s)
 }
 
 // Bytes appends bytes in base64, like the JSON format of Protobuf.

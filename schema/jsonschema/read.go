@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"blumfeld/schema/codec"
+	"blumfeld/schema/internal/spelling"
 )
 
 const (
@@ -53,7 +54,7 @@ func (d *document) unexpected(at int) error {
 	if at >= len(d.text) {
 		return errors.New("it is not JSON: it ends too early")
 	}
-	return fmt.Errorf("it is not JSON: unexpected %q at byte %d", d.text[at:at+1], at)
+	return fmt.Errorf("it is not JSON: unexpected %q at %s", d.text[at:at+1], spelling.Place(string(d.text[:at])))
 }
 
 // peek returns 0 after the end, which is valid nowhere in JSON.

@@ -4,6 +4,8 @@
 package jsonschema
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"net/url"
 	"slices"
@@ -92,16 +94,21 @@ func (s *Schema) Decode(o *codec.Output, f codec.Framed) error {
 }
 
 // Validate checks a value.
-func (s *Schema) Validate(f codec.Framed) error { return s.validate(f.Data, func(value) {}) }
+func (s *Schema) Validate(f codec.Framed) error { return s.validate(f.Data) }
 
-// Encode checks JSON, and makes it compact.
-func (s *Schema) Encode(json []byte, _ string) (indexes, data []byte, err error) {
-	err = s.validate(json, func(v value) { data = v.print(make([]byte, 0, len(json)), asGiven) })
-	return nil, data, err
+// Encode checks JSON, and makes it compact. Its escapes stay as they are.
+func (s *Schema) Encode(text []byte, _ string) (indexes, data []byte, err error) {
+	if err := s.validate(text); err != nil {
+		return nil, nil, err
+	}
+	var compact bytes.Buffer
+	if err := json.Compact(&compact, text); err != nil {
+		return nil, nil, &codec.Mismatch{Err: err}
+	}
+	return nil, compact.Bytes(), nil
 }
 
-// validate calls `use` if the value fits.
-func (s *Schema) validate(json []byte, use func(value)) error {
+func (s *Schema) validate(json []byte) error {
 	w, _ := s.idle.Get().(*workspace)
 	if w == nil {
 		w = &workspace{}
@@ -124,7 +131,6 @@ func (s *Schema) validate(json []byte, use func(value)) error {
 	if !fits {
 		return x.failure.mismatch()
 	}
-	use(v)
 	return nil
 }
 

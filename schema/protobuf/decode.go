@@ -1,12 +1,13 @@
 package protobuf
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"math"
 	"slices"
 	"strconv"
-	"time"
+	"strings"
 
 	"blumfeld/schema/codec"
 
@@ -32,15 +33,40 @@ func (s *Schema) Decode(o *codec.Output, f codec.Framed) error {
 	if err != nil {
 		return err
 	}
-	if err := (protoReader{o}).message(m, data, 0); err != nil {
-		return err
+	if r := (protoReader{Output: o, names: s.names}); !o.Plain && r.passesFor(s.first(), m, data) {
+		err = r.typed([]byte(m.name[1:]), m, data, 0)
+	} else {
+		err = r.message(m, data, 0)
 	}
-	return o.Full()
+	return cmp.Or(err, o.Full())
 }
 
 // protoReader decodes messages in the binary format of Protobuf. It shows the fields that the message has. It leaves out the fields that the
-// schema does not know.
-type protoReader struct{ *codec.Output }
+// schema does not know. It is passed by value, so a change holds for the inner values.
+type protoReader struct {
+	*codec.Output
+	names   *names
+	structs structForm
+}
+
+// passesFor reports whether the JSON of a message m could be mistaken for another message.
+func (r protoReader) passesFor(other, m *protoType, b []byte) bool {
+	if m == other || r.names.ownForm(m) != "" {
+		return false
+	}
+	fields, _ := r.split(m, b)
+	return !slices.ContainsFunc(fields, func(f protoValue) bool { return other.named[f.name] == nil })
+}
+
+func (f *protoField) isExtension() bool { return strings.HasPrefix(f.name, ".") }
+
+// rank orders the fields of a message. Its extensions come last.
+func (f *protoField) rank() int {
+	if f.isExtension() {
+		return maxDefinitions + int(f.number)
+	}
+	return f.order
+}
 
 // protoValue is a value of a field. A repeated field has several of them.
 type protoValue struct {
@@ -66,12 +92,14 @@ func (r protoReader) split(m *protoType, b []byte) (fields []protoValue, err err
 			err = protoError(n)
 			break
 		}
-		if f := m.fields[number]; f != nil {
+		if f := r.names.fieldAt(m, number); f != nil {
 			fields = append(fields, protoValue{f, wire, b[begin : begin+n]})
+		} else {
+			r.Loss = "a field is not in the schema"
 		}
 		b = b[begin+n:]
 	}
-	if order := func(a, b protoValue) int { return a.order - b.order }; !slices.IsSortedFunc(fields, order) {
+	if order := func(a, b protoValue) int { return a.rank() - b.rank() }; !slices.IsSortedFunc(fields, order) {
 		slices.SortStableFunc(fields, order)
 	}
 	return fields, err
@@ -92,24 +120,38 @@ func (r protoReader) message(m *protoType, b []byte, depth int) error {
 	if errors.Is(missing, errMisfit) {
 		return missing
 	}
-	if missing == nil && m.name == ".google.protobuf.Timestamp" && r.timestamp(fields) {
-		return nil
+	start := len(r.JSON)
+	if name := r.names.ownForm(m); name != "" && missing == nil {
+		if err := r.wellKnown(m, name, fields, depth); err != errNoForm || r.structs == asJSON { // then the outermost value begins again
+			return err
+		}
+		if r.JSON = r.JSON[:start]; isStruct(name) {
+			r.structs = asFields
+		}
 	}
 	r.Raw("{")
 	for i := 0; i < len(fields); {
 		if err := r.Full(); err != nil {
 			return err
 		}
-		if i > 0 {
+		before := len(r.JSON)
+		if before > start+1 {
 			r.Raw(",")
 		}
 		f, end := fields[i], i+1
-		for end < len(fields) && fields[end].order == f.order {
+		for end < len(fields) && fields[end].protoField == f.protoField {
 			end++
 		}
-		r.JSON = append(codec.AppendQuoted(r.JSON, []byte(f.name)), ':')
+		name := f.name
+		if f.isExtension() {
+			name = "[" + name[1:] + "]"
+		}
+		r.JSON = append(codec.AppendQuoted(r.JSON, []byte(name)), ':')
 		if err := r.field(fields[i:end], depth); err != nil {
-			return err
+			if !f.isExtension() || errors.Is(err, codec.ErrLong) {
+				return err
+			}
+			r.JSON, r.Loss = r.JSON[:before], "an extension does not fit its type" // Validate does not look into extensions
 		}
 		i = end
 	}
@@ -128,6 +170,9 @@ func (r protoReader) field(values []protoValue, depth int) error {
 	case f.list:
 		open, end = "[", "]"
 	default:
+		if len(values) > 1 && f.isMessage() {
+			r.Loss = "only the last part of a message in several parts is shown"
+		}
 		values = values[len(values)-1:] // if the message has several values, the last one counts
 	}
 	r.Raw(open)
@@ -260,22 +305,4 @@ func (f *protoField) zero() protoValue {
 		size = 8
 	}
 	return protoValue{f, f.wire, make([]byte, size)}
-}
-
-// timestamp shows a google.protobuf.Timestamp as a date. It reports whether the date is valid.
-func (r protoReader) timestamp(fields []protoValue) bool {
-	var parts [3]int64 // by the number of the field: 1 has seconds, 2 has nanoseconds
-	for _, f := range fields {
-		v, n := protowire.ConsumeVarint(f.bytes)
-		if n < 0 || int(f.number) >= len(parts) {
-			return false
-		}
-		parts[f.number] = int64(v)
-	}
-	at := time.Unix(parts[1], parts[2]).UTC()
-	if at.Year() < 0 || at.Year() > 9999 {
-		return false
-	}
-	r.JSON = at.AppendFormat(r.JSON, `"`+time.RFC3339Nano+`"`)
-	return true
 }

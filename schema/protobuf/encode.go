@@ -12,36 +12,53 @@ import (
 	"strings"
 
 	"blumfeld/schema/codec"
+	"blumfeld/schema/internal/spelling"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 // Encode encodes what Decode writes, and Protobuf's own mapping to JSON. `message` is the name of a message, with or without its package; "" is the
-// first one.
+// first one. The member @type comes before it.
 func (s *Schema) Encode(text []byte, message string) (indexes, data []byte, err error) {
+	value, bad := parseJSON(text)
+	if bad != nil {
+		return nil, nil, bad
+	}
 	m := s.first()
 	if message != "" {
 		m = find(s.names.typeNamed, message, s.scope)
+	}
+	object, _ := value.(map[string]any)
+	if name, ok := object["@type"].(string); ok && m != nil && s.names.ownForm(m) == "" {
+		message = name[strings.LastIndexByte(name, '/')+1:]
+		m = cmp.Or(s.names.typeNamed("."+message), find(s.names.typeNamed, message, s.scope))
+		delete(object, "@type")
 	}
 	path := pathTo(m, s.messages)
 	if path == nil {
 		return nil, nil, mismatch("the schema has no message %.100q", message)
 	}
-	var value any
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	if err := d.Decode(&value); err != nil {
-		return nil, nil, mismatch("it is not JSON: %w", err)
-	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, nil, mismatch("more text follows the JSON")
-	}
-	data, bad := encoder{names: s.names}.message([]byte{}, m, value)
+	data, bad = encoder{names: s.names}.message([]byte{}, m, value)
 	if bad != nil {
 		return nil, nil, bad
 	}
 	return appendIndexes(nil, path), data, nil
+}
+
+func parseJSON(text []byte) (value any, _ *codec.Mismatch) {
+	if err := spelling.CheckUnicode(text); err != nil {
+		return nil, &codec.Mismatch{Err: err}
+	}
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	if err := d.Decode(&value); err != nil {
+		return nil, mismatch("it is not JSON: %w", err)
+	}
+	if _, err := d.Token(); !errors.Is(err, io.EOF) {
+		return nil, mismatch("more text follows the JSON")
+	}
+	return value, nil
 }
 
 func mismatch(format string, args ...any) *codec.Mismatch {

@@ -3,12 +3,14 @@ package protobuf
 import (
 	"encoding/json"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
 
 	"blumfeld/schema/codec"
+	"blumfeld/schema/internal/spelling"
 )
 
 // wellKnown begins the names of the types that have their own forms in Protobuf's mapping to JSON.
@@ -19,9 +21,40 @@ type structForm int
 
 const (
 	undecided structForm = iota
-	asFields             // as Decode writes it: {"fields":{"a":{"bool_value":true}}}
+	asFields             // {"fields":{"a":{"bool_value":true}}}
 	asJSON               // {"a":true}
 )
+
+func isStruct(name string) bool { return name == "Struct" || name == "Value" || name == "ListValue" }
+
+// spellsFields reports whether a value has exactly the form asFields, down to its leaves. All other JSON stands for itself.
+func spellsFields(name string, value any) bool {
+	object, _ := value.(map[string]any)
+	if len(object) != 1 {
+		return false
+	}
+	all := func(values []any) bool {
+		return len(values) > 0 && !slices.ContainsFunc(values, func(v any) bool { return !spellsFields("Value", v) })
+	}
+	key := slices.Collect(maps.Keys(object))[0]
+	field := name + "." + key
+	switch v := object[key].(type) {
+	case map[string]any:
+		return field == "Struct.fields" && all(slices.Collect(maps.Values(v))) ||
+			field == "Value.struct_value" && (len(v) == 0 || spellsFields("Struct", v)) ||
+			field == "Value.list_value" && (len(v) == 0 || spellsFields("ListValue", v))
+	case []any:
+		return field == "ListValue.values" && all(v)
+	case string:
+		return field == "Value.string_value" || field == "Value.null_value" && v == "NULL_VALUE" ||
+			field == "Value.number_value" && (v == "NaN" || v == "+Inf" || v == "-Inf")
+	case json.Number:
+		return field == "Value.number_value" || field == "Value.null_value"
+	case bool:
+		return field == "Value.bool_value"
+	}
+	return false
+}
 
 func (f *protoField) takesNull() bool {
 	return !f.list && f.of != nil && (f.of.name == wellKnown+"Value" || f.of.name == wellKnown+"NullValue")
@@ -32,13 +65,11 @@ func (e encoder) wellKnown(b []byte, m *protoType, name string, value any) ([]by
 	object, isObject := value.(map[string]any)
 	text, isText := value.(string)
 	switch {
-	case name == "Struct" || name == "Value" || name == "ListValue":
+	case isStruct(name):
 		if e.structs == undecided {
-			e.structs = asFields
-			if out, bad := e.fields(b, m, value); bad == nil && len(object) > 0 {
-				return out, nil
+			if e.structs = asJSON; spellsFields(name, value) {
+				e.structs = asFields
 			}
-			e.structs = asJSON
 		}
 		if e.structs == asJSON && (name != "ListValue" || !isObject) {
 			value = structFields(name, value)
@@ -46,9 +77,9 @@ func (e encoder) wellKnown(b []byte, m *protoType, name string, value any) ([]by
 	case name == "Any" && object["@type"] != nil:
 		return e.any(b, m, object)
 	case name == "Timestamp" && isText:
-		at, err := time.Parse(time.RFC3339Nano, text)
+		at, err := spelling.Time(time.RFC3339Nano, text)
 		if err != nil {
-			return nil, mismatch("it must be a time such as 2026-01-31T14:00:00Z")
+			return nil, &codec.Mismatch{Err: err}
 		}
 		value = map[string]any{"seconds": strconv.FormatInt(at.Unix(), 10), "nanos": strconv.Itoa(at.Nanosecond())}
 	case name == "Duration" && isText:
@@ -111,7 +142,7 @@ func (e encoder) any(b []byte, m *protoType, object map[string]any) ([]byte, *co
 	object = maps.Clone(object)
 	delete(object, "@type")
 	var value any = object
-	if own, ok := object["value"]; ok && len(object) == 1 && strings.HasPrefix(t.name, wellKnown) {
+	if own, ok := object["value"]; ok && len(object) == 1 && strings.HasPrefix(t.name, wellKnown) && t.name != wellKnown+"Option" {
 		value = own
 	}
 	packed, bad := e.message(nil, t, value)

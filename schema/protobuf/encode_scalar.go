@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"blumfeld/schema/codec"
+	"blumfeld/schema/internal/spelling"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -72,16 +73,16 @@ func bitsOf(f *protoField, value any) (bits uint64, ok bool) {
 	case protoreflect.BoolKind:
 		return 0, false
 	case protoreflect.FloatKind:
-		v, err := strconv.ParseFloat(text, 32)
+		v, err := spelling.Float(text, 32)
 		return uint64(math.Float32bits(float32(v))), err == nil
 	case protoreflect.DoubleKind:
-		v, err := strconv.ParseFloat(text, 64)
+		v, err := spelling.Float(text, 64)
 		return math.Float64bits(v), err == nil
 	case protoreflect.Uint32Kind, protoreflect.Fixed32Kind:
 		size = 32
 		fallthrough
 	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
-		v, err := strconv.ParseUint(whole(text), 10, size)
+		v, err := strconv.ParseUint(spelling.Whole(text), 10, size)
 		return v, err == nil
 	case protoreflect.EnumKind:
 		if v, ok := f.of.numbers[text]; ok {
@@ -91,28 +92,9 @@ func bitsOf(f *protoField, value any) (bits uint64, ok bool) {
 	case protoreflect.Int32Kind, protoreflect.Sint32Kind, protoreflect.Sfixed32Kind:
 		size = 32
 	}
-	v, err := strconv.ParseInt(whole(text), 10, size)
+	v, err := strconv.ParseInt(spelling.Whole(text), 10, size)
 	if f.kind == protoreflect.Sint32Kind || f.kind == protoreflect.Sint64Kind {
 		return protowire.EncodeZigZag(v), err == nil
 	}
 	return uint64(v), err == nil
-}
-
-// whole turns 1.0 and 1e3 into digits. It never rounds: other texts stay as they are.
-func whole(number string) string {
-	if !strings.ContainsAny(number, ".eE") || !json.Valid([]byte(number)) {
-		return number
-	}
-	mantissa, exponent, hasExponent := strings.Cut(strings.ToLower(number), "e")
-	integer, fraction, _ := strings.Cut(mantissa, ".")
-	shift, err := strconv.ParseInt(exponent, 10, 16)
-	digits := strings.TrimRight(integer+fraction, "0")
-	switch zeros := int(shift) + len(integer) - len(digits); {
-	case hasExponent && err != nil:
-	case digits == "" || digits == "-":
-		return "0"
-	case 0 <= zeros && zeros <= 20:
-		return digits + strings.Repeat("0", zeros)
-	}
-	return number
 }

@@ -153,7 +153,7 @@ func scalarText(f *protoField, b []byte) string {
 		return formatFloat(math.Float64frombits(bits), 64)
 	}
 	var o codec.Output
-	_, _ = protoReader{&o}.value(protoValue{protoField: f}, b, 0) // `settings` has checked the bytes
+	_, _ = protoReader{Output: &o}.value(protoValue{protoField: f}, b, 0) // `settings` has checked the bytes
 	return strings.Trim(string(o.JSON), `"`)
 }
 
