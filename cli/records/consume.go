@@ -1,38 +1,37 @@
 package records
 
 import (
-	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"blumfeld/admin/jsonl"
 	"blumfeld/cli/call"
 	"blumfeld/cli/schemas"
-	"blumfeld/cli/terminal"
 )
 
 func consumeCommand(c *call.Call) *cobra.Command {
 	consumer := Consumer{Call: c}
-	var from, separator string
+	var from, until, separator, layout string
 	var last int64
 	var decoder schemas.Decoder
 	cmd := &cobra.Command{
-		Use:   "consume TOPIC",
-		Short: "Print the records of a topic, and wait for more",
+		Use:   "consume TOPIC...",
+		Short: "Print the records of topics, and wait for more",
 		Long: "Print the value of each record as a line, from the oldest record on, and wait for more.\n" +
 			"With --json, each line has the whole record. A terminal gets control characters as escapes; a pipe gets the exact bytes.\n" +
 			"If the topic has a schema, keys and values are printed as JSON.",
 		Example: "  blumfeld consume demo\n" +
 			"  blumfeld consume orders --last 5 --exit --json\n" +
+			"  blumfeld consume orders refunds --from 14:00 --until 14:05 -f '%t %o %s\\n'\n" +
 			"  blumfeld consume orders --group billing --count 100",
-		Args: cobra.ExactArgs(1), ValidArgsFunction: call.First(c.Topics),
+		Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.Topics,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&from, "from", "earliest", "begin at this `POINT`: earliest, latest, an offset, a time like 14:02, or an age like 15m")
+	flags.StringVar(&until, "until", "", "exit before this `POINT` of each partition, or at its present end: an offset, a time or an age")
 	flags.Int64Var(&last, "last", 0, "begin with the last `N` records of each partition")
 	flags.Int32SliceVarP(&consumer.Partitions, "partition", "p", nil, "read only the partitions with these `NUMBERS`")
 	flags.Lookup("partition").DefValue = ""
@@ -41,6 +40,7 @@ func consumeCommand(c *call.Call) *cobra.Command {
 	flags.BoolVarP(&consumer.ToEnd, "exit", "e", false, "exit at the present end of the topic")
 	flags.BoolVar(&consumer.Uncommitted, "uncommitted", false, "also print the records of open and aborted transactions")
 	flags.StringVarP(&separator, "key-separator", "K", "", "print the key and this `TEXT` before each value")
+	flags.StringVarP(&layout, "format", "f", "", "print each record as this `TEXT`, with kcat's letters: "+formatLetters)
 	decoder.AddFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("from", "last")
 	cmd.MarkFlagsMutuallyExclusive("group", "partition")
@@ -53,14 +53,32 @@ func consumeCommand(c *call.Call) *cobra.Command {
 			return call.Errorf(call.Usage, "--group needs a name")
 		case flags.Changed("key-separator") && (separator == "" || c.AsJSON):
 			return call.Errorf(call.Usage, "--key-separator needs a text, and lines that are not JSON")
+		case flags.Changed("format") && (separator != "" || c.AsJSON):
+			return call.Errorf(call.Usage, "--format cannot be used with --key-separator or --json")
 		}
-		if consumer.Start, err = parseStart(from, time.Now()); err != nil {
+		pieces, now := lineOf(separator), time.Now()
+		if flags.Changed("format") {
+			if pieces, err = parseFormat(layout); err != nil {
+				return call.Errorf(call.Usage, "--format: %w", err).Try("A format can have %s.", formatLetters)
+			}
+		}
+		if consumer.Start, err = parseStart(from, now); err != nil {
 			return err
+		}
+		if flags.Changed("until") {
+			if consumer.until, err = parseEnd(until, consumer.Start, now); err != nil {
+				return err
+			}
+			if consumer.ToEnd = true; consumer.until.Time.After(now) {
+				c.Notef("The time of --until is in the future. The command exits at the present end.\n")
+			}
 		}
 		if err := decoder.Open(c, args[0]); err != nil {
 			return err
 		}
-		consumer.Topic, consumer.Start.Last, consumer.Format = args[0], last, format(ctx, c, &decoder, separator)
+		topics := slices.Compact(slices.Sorted(slices.Values(args)))
+		consumer.Topic, consumer.others = topics[0], topics[1:]
+		consumer.Start.Last, consumer.Format = last, format(ctx, c, &decoder, pieces)
 		if err := Reach(ctx, c); err != nil {
 			return err
 		}
@@ -71,42 +89,4 @@ func consumeCommand(c *call.Call) *cobra.Command {
 		return explain(err)
 	})
 	return cmd
-}
-
-func format(ctx context.Context, c *call.Call, decoder *schemas.Decoder, separator string) func(*bytes.Buffer, *kgo.Record) error {
-	return func(out *bytes.Buffer, r *kgo.Record) (err error) {
-		var key, value []byte
-		if c.AsJSON || separator != "" {
-			if key, err = decoder.Key(ctx, r); err != nil {
-				return err
-			}
-		}
-		if value, err = decoder.Value(ctx, r); err != nil {
-			return err
-		}
-		if c.AsJSON {
-			jsonl.WriteDecoded(out, jsonl.Of(r), key, value)
-			return nil
-		}
-		if key == nil {
-			key = r.Key
-		}
-		if value == nil {
-			value = r.Value
-		}
-		if separator != "" {
-			out.Write(Printable(c, key))
-			out.WriteString(separator)
-		}
-		out.Write(Printable(c, value))
-		return out.WriteByte('\n')
-	}
-}
-
-// Printable returns a part of a record as standard output may get it: a terminal with escapes, a pipe or a file as it is.
-func Printable(c *call.Call, part []byte) []byte {
-	if c.OutIsTerminal {
-		return []byte(terminal.Escape(string(part)))
-	}
-	return part
 }

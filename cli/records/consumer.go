@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sys/unix"
 
+	"blumfeld/admin"
 	"blumfeld/cli/call"
 	"blumfeld/internal/backoff"
 	"blumfeld/internal/listoffsets"
@@ -47,6 +48,9 @@ type Consumer struct {
 
 	// Format appends a record. If it fails, it appends nothing, and the consumer ends before this record.
 	Format func(out *bytes.Buffer, r *kgo.Record) error
+
+	others []string    // further topics, to which all fields apply too
+	until  admin.Point // with ToEnd, an earlier end
 }
 
 // ErrIdle means that no record has arrived for the time Consumer.Idle.
@@ -58,11 +62,18 @@ var errAbandoned = errors.New("the output is closed")
 // consumption is the state of Consumer.Run.
 type consumption struct {
 	Consumer
-	topic   *topic
-	client  *kgo.Client    // fetches, and is the member of the group
-	starts  map[int32]span // does not change once the client of a group exists
-	unread  map[int32]span // the partitions that are not read up to the end that they had at the start
+	topics  map[string]*topic
+	asker   *kgo.Client
+	client  *kgo.Client     // fetches, and is the member of the group
+	starts  map[source]span // does not change once the client of a group exists
+	unread  map[source]span // the partitions that are not read up to the end that they had at the start
 	printed int64
+}
+
+// source is a partition of a topic.
+type source struct {
+	topic     string
+	partition int32
 }
 
 // Run returns the number of printed records. It is no error if the reader of the output closes its pipe. When ctx ends, Run
@@ -74,7 +85,10 @@ func (c Consumer) Run(ctx context.Context) (printed int64, err error) {
 		return 0, err
 	}
 	defer client.Close()
-	s := &consumption{Consumer: c, topic: &topic{client: client, timeout: c.Call.Timeout, name: c.Topic, committed: !c.Uncommitted}}
+	s := &consumption{Consumer: c, asker: client, topics: make(map[string]*topic), starts: make(map[source]span)}
+	for _, name := range c.names() {
+		s.topics[name] = &topic{client: client, timeout: c.Call.Timeout, name: name, committed: !c.Uncommitted}
+	}
 	if err = s.prepare(ctx); err == nil && !s.done() {
 		err = s.consume(ctx)
 	}
@@ -82,16 +96,20 @@ func (c Consumer) Run(ctx context.Context) (printed int64, err error) {
 		return s.printed, nil
 	}
 	if err == nil && c.ToEnd && len(s.unread) == 0 {
-		s.warnOfOpenTransactions(ctx)
+		for _, name := range c.names() {
+			s.warnOfOpenTransactions(ctx, s.topics[name])
+		}
 	}
 	return s.printed, err
 }
+
+func (c Consumer) names() []string { return append([]string{c.Topic}, c.others...) }
 
 func (s *consumption) done() bool {
 	return s.Count > 0 && s.printed >= s.Count || s.ToEnd && len(s.unread) == 0
 }
 
-// prepare finds the topic, and the offsets at which to begin.
+// prepare finds the topics, and the offsets at which to begin.
 func (s *consumption) prepare(ctx context.Context) (err error) {
 	if s.Idle > 0 {
 		limited, cancel := context.WithTimeoutCause(ctx, s.Idle, ErrIdle)
@@ -103,15 +121,22 @@ func (s *consumption) prepare(ctx context.Context) (err error) {
 		}()
 		ctx = limited
 	}
-	if err := s.awaitTopic(ctx); err != nil {
-		return err
-	}
-	partitions, err := s.topic.selected(s.Partitions)
-	if err != nil {
-		return err
-	}
-	if s.starts, err = s.Start.spans(ctx, s.topic, partitions); err != nil {
-		return err
+	for _, name := range s.names() {
+		t := s.topics[name]
+		if err := s.awaitTopic(ctx, t); err != nil {
+			return err
+		}
+		partitions, err := t.selected(s.Partitions)
+		if err != nil {
+			return err
+		}
+		spans, err := s.Start.spans(ctx, t, partitions, s.until)
+		if err != nil {
+			return err
+		}
+		for p, at := range spans {
+			s.starts[source{name, p}] = at
+		}
 	}
 	s.unread = maps.Clone(s.starts)
 	if s.Group != "" {
@@ -119,14 +144,15 @@ func (s *consumption) prepare(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	maps.DeleteFunc(s.unread, func(_ int32, at span) bool { return at.next >= at.end })
+	maps.DeleteFunc(s.unread, func(_ source, at span) bool { return at.next >= at.end })
 	return nil
 }
 
-// awaitTopic waits for a missing topic, unless the consumer is to stop at its end. People often start the consumer before the producer.
-func (s *consumption) awaitTopic(ctx context.Context) error {
-	err := s.topic.open(ctx, s.Create)
-	if s.ToEnd || !errors.Is(err, errNoTopic) {
+// awaitTopic waits for a missing topic, unless the consumer is to stop at its end, or other topics would wait too. People often start
+// the consumer before the producer.
+func (s *consumption) awaitTopic(ctx context.Context, t *topic) error {
+	err := t.open(ctx, s.Create)
+	if s.ToEnd || len(s.others) > 0 || !errors.Is(err, errNoTopic) {
 		return err
 	}
 	s.Call.Notef("The topic %q does not exist. Waiting for it.\n", s.Topic)
@@ -137,13 +163,13 @@ func (s *consumption) awaitTopic(ctx context.Context) error {
 		if !backoff.Sleep(ctx, quiet) {
 			return ctx.Err()
 		}
-		err = s.topic.open(ctx, s.Create)
+		err = t.open(ctx, s.Create)
 	}
 	return err
 }
 
 func (s *consumption) consume(ctx context.Context) (err error) {
-	_, isolation := s.topic.isolation()
+	_, isolation := s.topics[s.Topic].isolation()
 	options := []kgo.Opt{
 		kgo.FetchIsolationLevel(isolation),
 		kgo.KeepControlRecords(),                 // a log often ends with the marker of a transaction
@@ -153,11 +179,14 @@ func (s *consumption) consume(ctx context.Context) (err error) {
 	if s.Group != "" {
 		options = append(options, s.groupOptions()...)
 	} else {
-		offsets := make(map[int32]kgo.Offset)
-		for p, at := range s.starts {
-			offsets[p] = kgo.NewOffset().At(at.next)
+		offsets := make(map[string]map[int32]kgo.Offset)
+		for name := range s.topics {
+			offsets[name] = make(map[int32]kgo.Offset)
 		}
-		options = append(options, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{s.Topic: offsets}))
+		for p, at := range s.starts {
+			offsets[p.topic][p.partition] = kgo.NewOffset().At(at.next)
+		}
+		options = append(options, kgo.ConsumePartitions(offsets))
 	}
 	if s.client, err = s.Call.Client(options...); err != nil {
 		return err
@@ -225,7 +254,7 @@ func (s *consumption) check(fetches kgo.Fetches) error {
 		case expelled:
 			return fmt.Errorf("the group %q: %w", s.Group, f.Err)
 		case !errors.Is(f.Err, context.DeadlineExceeded):
-			return fmt.Errorf("partition %d: %w", f.Partition, f.Err)
+			return fmt.Errorf("the topic %q, partition %d: %w", f.Topic, f.Partition, f.Err)
 		}
 	}
 	return nil
@@ -254,9 +283,10 @@ func (s *consumption) print(records []*kgo.Record) error {
 		if s.done() {
 			break
 		}
-		s.advance(r.Partition, r.Offset+1)
-		if s.ToEnd && r.Offset >= s.starts[r.Partition].end {
-			s.client.PauseFetchPartitions(map[string][]int32{s.Topic: {r.Partition}})
+		p := source{r.Topic, r.Partition}
+		s.advance(p, r.Offset+1)
+		if s.ToEnd && r.Offset >= s.starts[p].end {
+			s.client.PauseFetchPartitions(map[string][]int32{r.Topic: {r.Partition}})
 			continue
 		}
 		// The client fetches from the end of the log if Start.Offset is beyond it.
@@ -277,7 +307,7 @@ func (s *consumption) print(records []*kgo.Record) error {
 }
 
 // advance notes that a partition has nothing more to print below an offset.
-func (s *consumption) advance(partition int32, next int64) {
+func (s *consumption) advance(partition source, next int64) {
 	switch at, ok := s.unread[partition]; {
 	case ok && next >= at.end:
 		delete(s.unread, partition)
@@ -300,7 +330,7 @@ func (s *consumption) skipGaps(ctx context.Context) error {
 	}
 	for p, at := range s.unread {
 		next := at.end
-		err := s.topic.read(ctx, p, at.next, at.end, func(r *kgo.Record) bool {
+		err := s.topics[p.topic].read(ctx, p.partition, at.next, at.end, func(r *kgo.Record) bool {
 			next = r.Offset
 			return false
 		})
@@ -314,36 +344,39 @@ func (s *consumption) skipGaps(ctx context.Context) error {
 	return nil
 }
 
-// addPartitions reads the partitions that the topic has got since the start.
+// addPartitions reads the partitions that the topics have got since the start.
 func (s *consumption) addPartitions(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	if s.topic.load(ctx, false) != nil {
-		return // until the next check
-	}
-	for p := range s.topic.leaders {
-		if _, known := s.starts[p]; !known {
-			s.starts[p] = span{}
-			s.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{s.Topic: {p: kgo.NewOffset().AtStart()}})
+	for name, t := range s.topics {
+		if t.load(ctx, false) != nil {
+			continue // until the next check
+		}
+		for p := range t.leaders {
+			if _, known := s.starts[source{name, p}]; !known {
+				s.starts[source{name, p}] = span{}
+				s.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{name: {p: kgo.NewOffset().AtStart()}})
+			}
 		}
 	}
 }
 
 // warnOfOpenTransactions says so if the consumer has stopped before the end of a log: a copy of the topic would be incomplete.
-func (s *consumption) warnOfOpenTransactions(ctx context.Context) {
-	if s.Uncommitted {
+func (s *consumption) warnOfOpenTransactions(ctx context.Context, t *topic) {
+	partitions, err := t.selected(s.Partitions)
+	if s.Uncommitted || err != nil {
 		return
 	}
-	partitions, all := slices.Sorted(maps.Keys(s.starts)), *s.topic
+	all := *t
 	all.committed = false
 	ends, err := all.offsets(ctx, partitions, listoffsets.Latest)
 	if err != nil {
 		return
 	}
-	stable, err := s.topic.offsets(ctx, partitions, listoffsets.Latest)
+	stable, err := t.offsets(ctx, partitions, listoffsets.Latest)
 	for _, p := range partitions {
-		if err == nil && stable[p] < ends[p] && stable[p] == s.starts[p].end {
-			s.Call.Notef("An open transaction hides partition %d from offset %d on. --uncommitted shows the rest.\n", p, stable[p])
+		if err == nil && stable[p] < ends[p] && stable[p] == s.starts[source{t.name, p}].end {
+			s.Call.Notef("An open transaction hides partition %d from offset %d on. --uncommitted shows the rest of %s.\n", p, stable[p], t.name)
 		}
 	}
 }

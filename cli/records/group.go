@@ -14,16 +14,16 @@ import (
 func (s *consumption) groupOptions() []kgo.Opt {
 	return []kgo.Opt{
 		kgo.ConsumerGroup(s.Group),
-		kgo.ConsumeTopics(s.Topic),
+		kgo.ConsumeTopics(s.names()...),
 		// All members need one assignor in common. These are the defaults of Java, librdkafka and franz-go.
 		kgo.Balancers(kgo.RangeBalancer(), kgo.RoundRobinBalancer(), kgo.CooperativeStickyBalancer()),
 		kgo.AutoCommitMarks(),
 		kgo.AutoCommitInterval(time.Second),
 		kgo.BlockRebalanceOnPoll(),
 		kgo.AdjustFetchOffsetsFn(func(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
-			for p, offset := range offsets[s.Topic] {
-				if at, known := s.starts[p]; known && offset.EpochOffset().Offset < 0 {
-					offsets[s.Topic][p] = kgo.NewOffset().At(at.next)
+			for p, at := range s.starts {
+				if offset, assigned := offsets[p.topic][p.partition]; assigned && offset.EpochOffset().Offset < 0 {
+					offsets[p.topic][p.partition] = kgo.NewOffset().At(at.next)
 				}
 			}
 			return offsets, nil
@@ -43,14 +43,14 @@ func (s *consumption) resumeGroup(ctx context.Context) error {
 		if next, ok := commits[p]; ok {
 			s.unread[p] = span{next, at.end}
 		} else if s.Start != (Start{}) {
-			chosen.AddOffset(s.Topic, p, at.next, -1)
+			chosen.AddOffset(p.topic, p.partition, at.next, -1)
 		}
 	}
 	if len(chosen) == 0 {
 		return nil
 	}
 	err = Retry(ctx, s.Call.Timeout, func(ctx context.Context) error {
-		return kadm.NewClient(s.topic.client).CommitAllOffsets(ctx, s.Group, chosen)
+		return kadm.NewClient(s.asker).CommitAllOffsets(ctx, s.Group, chosen)
 	})
 	if err != nil && !errors.Is(err, kerr.UnknownMemberID) { // a group with members takes commits only from them
 		return fmt.Errorf("the group %q: %w", s.Group, err)
@@ -59,10 +59,10 @@ func (s *consumption) resumeGroup(ctx context.Context) error {
 }
 
 // commits returns the committed offsets of the group by partition.
-func (s *consumption) commits(ctx context.Context) (map[int32]int64, error) {
+func (s *consumption) commits(ctx context.Context) (map[source]int64, error) {
 	var fetched kadm.OffsetResponses
 	err := Retry(ctx, s.Call.Timeout, func(ctx context.Context) (err error) {
-		if fetched, err = kadm.NewClient(s.topic.client).FetchOffsets(ctx, s.Group); err != nil {
+		if fetched, err = kadm.NewClient(s.asker).FetchOffsets(ctx, s.Group); err != nil {
 			return err
 		}
 		return fetched.Error()
@@ -70,12 +70,12 @@ func (s *consumption) commits(ctx context.Context) (map[int32]int64, error) {
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, fmt.Errorf("the group %q: %w", s.Group, err)
 	}
-	commits := make(map[int32]int64)
-	for p, commit := range fetched[s.Topic] {
+	commits := make(map[source]int64)
+	fetched.Each(func(commit kadm.OffsetResponse) {
 		if commit.At >= 0 {
-			commits[p] = commit.At
+			commits[source{commit.Topic, commit.Partition}] = commit.At
 		}
-	}
+	})
 	return commits, nil
 }
 

@@ -25,6 +25,8 @@ type produceFlags struct {
 	key, separator, partition, compression string
 	hasKey, tombstones                     bool
 	headers                                []string
+
+	jsonKeys, jsonValues bool // they have a schema
 }
 
 func produceCommand(c *call.Call) *cobra.Command {
@@ -69,14 +71,14 @@ func produceCommand(c *call.Call) *cobra.Command {
 		if err := encoder.Open(ctx, c, args[0]); err != nil {
 			return err
 		}
-		encode := func(line []byte) (*kgo.Record, error) {
-			r, err := parse(line)
-			if r == nil {
-				return nil, err
-			}
-			return r, encoder.Encode(ctx, r)
+		f.jsonKeys, f.jsonValues = encoder.HasSchemas()
+		in := input{produceFlags: &f, call: c, parse: parse, encoder: &encoder}
+		record := func(line []byte) (*kgo.Record, error) { return in.record(ctx, line) }
+		err = produce(ctx, Producer{Call: c, Topic: args[0], Parse: record, Options: []kgo.Opt{compression}, notesNewTopic: true})
+		if n := in.skipped.Load(); n > 0 {
+			c.Notef("Skipped %s. With --tombstones, an empty line is a null value.\n", terminal.Count(int(n), "empty line"))
 		}
-		return produce(ctx, Producer{Call: c, Topic: args[0], Parse: encode, Options: []kgo.Opt{compression}})
+		return err
 	})
 	return cmd
 }
@@ -123,7 +125,7 @@ func Compression(name string) (kgo.Opt, error) {
 }
 
 // parser returns the function that turns a line into a record. The flags override the fields of JSON.
-func (f produceFlags) parser(asJSON bool) (func(line []byte) (*kgo.Record, error), error) {
+func (f *produceFlags) parser(asJSON bool) (func(line []byte) (*kgo.Record, error), error) {
 	var headers []kgo.RecordHeader
 	for _, h := range f.headers {
 		name, value, ok := strings.Cut(h, "=")
@@ -155,7 +157,7 @@ func (f produceFlags) parser(asJSON bool) (func(line []byte) (*kgo.Record, error
 		if f.partition != "" {
 			r.Partition = partition
 		}
-		if f.tombstones && len(r.Value) == 0 {
+		if f.tombstones && (len(r.Value) == 0 || f.jsonValues && !asJSON && isBlank(r.Value)) {
 			r.Value = nil
 		}
 		r.Headers = append(r.Headers, headers...)
@@ -163,11 +165,15 @@ func (f produceFlags) parser(asJSON bool) (func(line []byte) (*kgo.Record, error
 	}, nil
 }
 
-func (f produceFlags) parseText(line []byte) (*kgo.Record, error) {
+func (f *produceFlags) parseText(line []byte) (*kgo.Record, error) {
 	if f.separator == "" {
 		return &kgo.Record{Partition: AnyPartition, Value: line}, nil
 	}
-	key, value, ok := bytes.Cut(line, []byte(f.separator))
+	cut := bytes.Cut
+	if f.jsonKeys {
+		cut = cutJSONKey
+	}
+	key, value, ok := cut(line, []byte(f.separator))
 	if !ok {
 		return nil, fmt.Errorf("the key separator %q is missing", f.separator)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"blumfeld/cli/call"
+	"blumfeld/cli/terminal"
 )
 
 const (
@@ -37,6 +38,8 @@ type Producer struct {
 	Options []kgo.Opt // for example the compression
 	// Parse gets a line without its line feed, and may keep it. It returns nil for a line that stands for no record.
 	Parse func(line []byte) (*kgo.Record, error)
+
+	notesNewTopic bool // its name may be a typing error
 }
 
 // production is the state of Producer.Run.
@@ -179,6 +182,9 @@ func (s *production) send(ctx context.Context, number int, line []byte) error {
 func (s *production) openTopic(ctx context.Context) error {
 	if err := s.topic.open(ctx, true); err != nil {
 		return err
+	}
+	if s.topic.isNew && s.notesNewTopic {
+		s.Call.Notef("Created the topic %s with %s.\n", s.Topic, terminal.Count(len(s.topic.leaders), "partition"))
 	}
 	err := Retry(ctx, s.Call.Timeout, func(ctx context.Context) error {
 		all, err := kadm.NewClient(s.topic.client).DescribeTopicConfigs(ctx, s.Topic)

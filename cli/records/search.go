@@ -159,7 +159,7 @@ func (s search) fetch(ctx context.Context, places []place) (records []*kgo.Recor
 
 func (s search) print(ctx context.Context, records []*kgo.Record) error {
 	if s.AsJSON || len(records) == 0 {
-		write := format(ctx, s.Call, s.decoder, "")
+		write := format(ctx, s.Call, s.decoder, nil)
 		for _, r := range records {
 			var line bytes.Buffer
 			if err := write(&line, r); err != nil {

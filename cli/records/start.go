@@ -28,11 +28,23 @@ func parseStart(text string, now time.Time) (Start, error) {
 	return Start{Offset: at.Offset, Time: at.Time, End: at.IsEnd()}, nil
 }
 
+// parseEnd reads the value of --until.
+func parseEnd(text string, start Start, now time.Time) (admin.Point, error) {
+	at, err := admin.ParsePoint(text, now)
+	switch {
+	case err != nil:
+		return at, call.Errorf(call.Usage, "--until: %w", err)
+	case at.IsOffset && at.Offset < start.Offset, !at.Time.IsZero() && at.Time.Before(start.Time):
+		return at, call.Errorf(call.Usage, "--until is before --from")
+	}
+	return at, nil
+}
+
 // span has the offsets next <= offset < end of a partition.
 type span struct{ next, end int64 }
 
-// spans returns for each partition the offsets from the start to the present end of the log.
-func (s Start) spans(ctx context.Context, t *topic, partitions []int32) (map[int32]span, error) {
+// spans returns for each partition the offsets from the start to `until`, or to the present end of the log if that comes first.
+func (s Start) spans(ctx context.Context, t *topic, partitions []int32, until admin.Point) (map[int32]span, error) {
 	firsts, err := t.offsets(ctx, partitions, listoffsets.Earliest)
 	if err != nil {
 		return nil, err
@@ -46,12 +58,23 @@ func (s Start) spans(ctx context.Context, t *topic, partitions []int32) (map[int
 			return nil, err
 		}
 	}
+	var later map[int32]int64
+	if !until.Time.IsZero() {
+		if later, err = t.offsets(ctx, partitions, max(until.Time.UnixMilli(), 0)); err != nil {
+			return nil, err
+		}
+	}
 	spans := make(map[int32]span, len(partitions))
 	for _, p := range partitions {
 		at := span{min(max(firsts[p], s.Offset), ends[p]), ends[p]}
+		if until.IsOffset {
+			at.end = min(at.end, until.Offset)
+		} else if offset, ok := later[p]; ok && offset >= 0 {
+			at.end = min(at.end, offset)
+		}
 		switch {
 		case s.End, firsts[p] < 0:
-			at.next = at.end
+			at.next = ends[p]
 		case s.Last > 0:
 			if at.next, err = startOfLast(ctx, t, p, at, s.Last); err != nil {
 				return nil, err

@@ -56,6 +56,7 @@ type topic struct {
 
 	id      [16]byte
 	leaders map[int32]int32 // by partition; -1 is none
+	isNew   bool            // open has not found it at first
 }
 
 // open finds the topic. With `create`, the broker creates a missing topic if its configuration allows this.
@@ -63,7 +64,11 @@ func (t *topic) open(ctx context.Context, create bool) error {
 	const grace = time.Second // a new topic reaches the brokers one after the other
 	began := time.Now()
 	err := Retry(ctx, t.timeout, func(ctx context.Context) error {
-		err := t.load(ctx, create)
+		err := t.load(ctx, create && t.isNew)
+		if create && !t.isNew && errors.Is(err, kerr.UnknownTopicOrPartition) {
+			t.isNew = true
+			err = t.load(ctx, true)
+		}
 		if errors.Is(err, kerr.UnknownTopicOrPartition) && time.Since(began) >= grace && !(create && t.mayBeCreated(ctx)) {
 			return errNoTopic
 		}

@@ -2,9 +2,11 @@ package schemas
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -13,6 +15,7 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/schema"
+	"blumfeld/schema/codec"
 )
 
 const (
@@ -28,7 +31,7 @@ type Decoder struct {
 
 	registry  *client
 	topic     string
-	hasSchema map[string]bool // for "key" and "value", once it is known
+	hasSchema map[string]bool // by subject, once it is known
 	known     cache
 	warnings  int
 }
@@ -41,7 +44,7 @@ func (d *Decoder) AddFlags(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("raw", "decode")
 }
 
-// Open prepares for the records of a topic.
+// Open prepares for records. `topic` is for those that name none.
 func (d *Decoder) Open(c *call.Call, topic string) (err error) {
 	d.topic, d.hasSchema = topic, make(map[string]bool)
 	d.registry, err = newClient(c, d.urls)
@@ -67,16 +70,17 @@ func (d *Decoder) decode(ctx context.Context, r *kgo.Record, part, header string
 	if !ok {
 		return nil, nil
 	}
-	subject := d.topic + "-" + part
+	topic := cmp.Or(r.Topic, d.topic)
+	subject := topic + "-" + part
 	if !d.all { // other bytes, such as a number, can look like an id
-		if _, known := d.hasSchema[part]; !known {
+		if _, known := d.hasSchema[subject]; !known {
 			s, err := d.registry.ofTopic(sr.WithParams(ctx, sr.ShowDeleted), subject)
 			if err != nil {
 				return nil, err
 			}
-			d.hasSchema[part] = s != nil
+			d.hasSchema[subject] = s != nil
 		}
-		if !d.hasSchema[part] {
+		if !d.hasSchema[subject] {
 			return nil, nil
 		}
 	}
@@ -84,24 +88,31 @@ func (d *Decoder) decode(ctx context.Context, r *kgo.Record, part, header string
 	if err != nil && !isFinal(err) {
 		return nil, d.registry.needed(err)
 	}
-	var text []byte
+	text := codec.Output{Limit: maxDecoded}
 	if err == nil {
-		text, err = s.AppendJSON(nil, framed, maxDecoded)
+		err = s.Decode(&text, framed)
 	}
-	if err == nil && !utf8.Valid(text) { // json.Compact accepts this
+	if err == nil && !utf8.Valid(text.JSON) { // json.Compact accepts this
 		err = errors.New("it is not UTF-8")
 	}
 	var line bytes.Buffer
 	if err == nil {
-		err = json.Compact(&line, text)
+		err = json.Compact(&line, text.JSON)
 	}
-	if err == nil {
-		return line.Bytes(), nil
+	if err != nil {
+		d.warn(r, fmt.Sprintf("the %s in %s is printed as it is stored. %v: %v", part, topic, framed.ID, d.registry.explain(err)))
+		return nil, nil
 	}
+	if text.Loss != "" {
+		d.warn(r, fmt.Sprintf("the JSON of the %s in %s is incomplete: %s. --raw and --json have the stored bytes.", part, topic, text.Loss))
+	}
+	return line.Bytes(), nil
+}
+
+func (d *Decoder) warn(r *kgo.Record, text string) {
 	if d.warnings++; d.warnings <= maxWarnings {
-		d.registry.call.Notef("Warning: partition %d, offset %d: the %s is printed as it is stored. %v: %v\n", r.Partition, r.Offset, part, framed.ID, d.registry.explain(err))
+		d.registry.call.Notef("Warning: partition %d, offset %d: %s\n", r.Partition, r.Offset, text)
 	} else if d.warnings == maxWarnings+1 {
 		d.registry.call.Notef("Warning: further records cannot be decoded.\n")
 	}
-	return nil, nil
 }

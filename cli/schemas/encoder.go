@@ -129,6 +129,9 @@ func (r *client) ruleForWriters(ctx context.Context, subject string, s sr.Subjec
 	return "", nil
 }
 
+// HasSchemas reports which parts of a record Encode takes as JSON.
+func (e *Encoder) HasSchemas() (key, value bool) { return e.key.schema != nil, e.value.schema != nil }
+
 // Encode replaces the key and the value of a record, if they have a schema and are not null.
 func (e *Encoder) Encode(ctx context.Context, r *kgo.Record) error {
 	if err := e.encode(ctx, &e.key, r, &r.Key); err != nil {

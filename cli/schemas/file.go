@@ -48,7 +48,7 @@ func (s *source) read(ctx context.Context, r *client, subject, file string) (out
 	if out.Type, err = s.typeOf(file); err != nil {
 		return out, err
 	}
-	if out.Schema, err = readText(r.call.In, file); err != nil {
+	if out.Schema, err = readText(r.call, file); err != nil {
 		return out, call.Errorf(call.Failed, "%s: %w", file, err)
 	}
 	for _, text := range s.references {
@@ -85,7 +85,8 @@ func (s *source) typeOf(file string) (sr.SchemaType, error) {
 	return 0, call.Errorf(call.Usage, "the format of %s is unknown", file).Try("Give --format avro, protobuf or json.")
 }
 
-func readText(in io.Reader, file string) (string, error) {
+func readText(c *call.Call, file string) (string, error) {
+	in := c.In
 	if file != "-" {
 		f, err := os.Open(file)
 		if err != nil {
@@ -100,6 +101,9 @@ func readText(in io.Reader, file string) (string, error) {
 	}
 	if len(data) > maxFile {
 		return "", fmt.Errorf("it has more than %d bytes", maxFile)
+	}
+	if line := textfile.FirstLatin1(data); line > 0 {
+		c.Notef("Warning: %s: line %d is not UTF-8, and is read as Latin-1. If the file has another encoding, save it as UTF-8.\n", file, line)
 	}
 	lines, err := textfile.Lines(data)
 	text := strings.Join(lines, "\n")

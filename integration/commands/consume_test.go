@@ -46,14 +46,32 @@ func TestConsumeStarts(t *testing.T) {
 		for flags, want := range map[string]string{
 			"-e": "a b c x y", "-e --from latest": "", "-e --from 2": "c", "-e --from 99": "", "-e --from 2h": "c", "-e --from 1m": "",
 			"-e --last 1": "c y", "-e --last 9": "a b c x y", "-e -p 1,2": "x y", "-e -p 2": "", "-p 0 -n 2": "a b", "-e -p 1 -n 9": "x y",
+			"--until 1": "a x", "--until 0": "", "--until 99": "a b c x y", "--from 1 --until 2": "b y", "--until 2h": "a b x y", "--until 9h": "",
+			"--from 270m --until 2h": "b y", "--from 2h --until 1": "", "--last 1 --until 2h": "b y", "--until 2200-01-01": "a b c x y",
 		} {
 			c.consumes(topic, flags, want)
 		}
 		c.run("consume", topic, "-p", "3").want(call.NotFound, `no partition 3`)
 		c.run("consume", c.name("absent"), "-e").want(call.NotFound, `does not exist`)
-		for _, flags := range []string{"--from soon", "-n 0", "--last 0", "--last 1 --from 1", "-g g -p 0"} {
+		for _, flags := range []string{"--from soon", "-n 0", "--last 0", "--last 1 --from 1", "-g g -p 0",
+			"--until soon", "--from 2 --until 1", "--from 1h --until 2h"} {
 			c.run(append([]string{"consume", topic}, strings.Fields(flags)...)...).want(call.Usage)
 		}
+	})
+}
+
+func TestConsumeSeveralTopics(t *testing.T) {
+	each(t, func(t *testing.T, c *target) {
+		left, right, group := c.recordsTopic("left", 1), c.recordsTopic("right", 2), " -g "+c.name("both")
+		c.writeWith(c.writer(left), valuesIn(0, "a b c")...)
+		c.writeWith(c.writer(right), append(valuesIn(0, "x"), valuesIn(1, "y z")...)...)
+		for flags, want := range map[string]string{"-e " + left: "a b c x y z", "-n 6": "a b c x y z", "-e --last 1": "c x z", "-e -p 0": "a b c x"} {
+			c.consumes(left, right+" "+flags, want)
+		}
+		c.consumes(left, right+group+" --until 1", "a x y")
+		c.consumes(left, right+group+" --until 1", "")
+		c.consumes(left, right+group+" -e", "b c z")
+		c.run("consume", left, c.name("missing")).want(call.NotFound, `"missing.*" does not exist`)
 	})
 }
 
@@ -107,6 +125,7 @@ func TestConsumeEndsAfterTransactions(t *testing.T) {
 		awaitStable(6)
 		c.consumes(topic, "-e --last 1", "committed")
 		c.consumes(topic, "-e --from 1", "")
+		c.consumes(topic, "--until 3", "committed")
 	})
 }
 

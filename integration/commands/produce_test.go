@@ -95,7 +95,7 @@ func (r *running) notes(want string) {
 func TestHelloOnANewTopic(t *testing.T) {
 	each(t, func(t *testing.T, c *target) {
 		topic := c.name("demo")
-		c.runAs(pipes("hello\n"), "produce", topic).want(0, `\A\z`)
+		c.runAs(pipes("hello\n"), "produce", topic).prints("").want(0, `\ACreated the topic demo.* with 1 partition\.\n\z`)
 		consumer := c.start(types(""), "consume", topic)
 		consumer.shows("hello\n")
 		consumer.notes("Waiting for new records")

@@ -156,7 +156,7 @@ func TestRecordsInOtherFormats(t *testing.T) {
 		c.runAs(pipes(`{"why":"late"}`), "produce", "payments").want(call.Failed, `line 1: .*why`)
 		c.runAs(pipes(`{"why":"late"}`), "produce", "payments", "--message", "Refund").want(0)
 		c.runAs(pipes("{\"why\":\"lost\"}\n{}"), "produce", "payments", "--message", "Refund", "--id-in-header").want(0)
-		c.run("consume", "payments", "-e").want(0, `\A\{"sum":\{"cents":5\}\}\n\{"why":"late"\}\n\{"why":"lost"\}\n\{\}\n\z`)
+		c.run("consume", "payments", "-e").want(0, `\A\{"sum":\{"cents":5\}\}\n\{"why":"late"\}\n\{"why":"lost"\}\n\{"@type":"Refund"\}\n\z`)
 
 		c.run("schema", "register", "ages-value", saved(t, "age.json", `{"properties":{"age":{"minimum":0}}}`)).want(0)
 		c.runAs(pipes("{\"age\": 1}\n{\"age\":-1}"), "produce", "ages").want(call.Failed, `line 2: .*field age`)
@@ -186,7 +186,7 @@ func TestRecordsInOtherFormats(t *testing.T) {
 func TestBrokerWithoutRegistry(t *testing.T) {
 	own(t, true, func(t *testing.T, c *target) {
 		c.run("schema", "list").want(call.Failed, `has no schema registry`, `--registry`)
-		c.runAs(pipes("plain"), "produce", "orders").want(0, `\A\z`)
+		c.runAs(pipes("plain"), "produce", "orders").want(0, `\ACreated .*\n\z`)
 		c.recordsTopic("_schemas", 1)
 		c.runAs(pipes("plain"), "produce", "orders").want(0, `Warning: .*orders-value is not looked up`)
 	}, "blumfeld.schema.registry.enable=false")

@@ -4,6 +4,7 @@ package textfile
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -23,7 +24,7 @@ func Lines(data []byte) ([]string, error) {
 		}
 		text = string(utf16.Decode(units))
 	}
-	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
+	lines := split(text)
 	for i, line := range lines {
 		// If files were joined, a byte order mark can begin any line.
 		if lines[i] = strings.TrimPrefix(line, "\ufeff"); !utf8.ValidString(line) {
@@ -31,6 +32,18 @@ func Lines(data []byte) ([]string, error) {
 		}
 	}
 	return lines, nil
+}
+
+// FirstLatin1 returns the number of the first line that Lines takes for Latin-1, or 0. It may be in another code page.
+func FirstLatin1(data []byte) int {
+	if utf16Order(data) != nil {
+		return 0
+	}
+	return 1 + slices.IndexFunc(split(string(data)), func(line string) bool { return !utf8.ValidString(line) })
+}
+
+func split(text string) []string {
+	return strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
 }
 
 // utf16Order returns nil unless the text is UTF-16. Without a byte order mark, the first character shows the order, because it is ASCII.
