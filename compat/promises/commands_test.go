@@ -25,6 +25,9 @@ func commands(t *testing.T, v version) facts {
 	visit = func(command string) {
 		help := output(t, ".", v.binary, append(strings.Fields(command)[1:], "--help")...)
 		f[command] = strings.TrimSuffix(matches(`(?m)^(Usage):\n  (.*)`, help)["Usage"], " [flags]")
+		if once, repeats := strings.CutSuffix(f[command], "..."); repeats { // an argument may become repeatable, but must stay so
+			f[command], f[command+" repeats its last argument"] = once, ""
+		}
 		for _, alias := range strings.Fields(matches(`(?m)^(Aliases):\n(.*)`, help)["Aliases"]) {
 			f[command+" as "+strings.TrimSuffix(alias, ",")] = ""
 		}

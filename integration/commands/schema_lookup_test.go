@@ -51,7 +51,7 @@ func TestBrokenConnectionToRegistry(t *testing.T) {
 		subjects.Store(1000)
 		c.runAs(pipes(`{"city":"Oslo"}`), "produce", "orders").want(call.Unreachable, `does not answer`, `--raw`)
 		subjects.Store(2)
-		c.runAs(pipes(`{"city":"Brno"}`), "produce", "orders").want(0, `\A\z`)
+		c.runAs(pipes(`{"city":"Brno"}`), "produce", "orders").want(0, `\ACreated .*\n\z`)
 		ids.Store(1000)
 		c.run("consume", "orders", "-e").want(call.Unreachable, `\Ablumfeld: cannot get the schema`)
 		ids.Store(2)
