@@ -3,6 +3,8 @@ package broker
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
 	"log/slog"
@@ -46,6 +48,11 @@ type Config struct {
 	OpenRemote func(context.Context, ClusterStoreOptions) (ClusterStore, error)
 	// Agree lets a member of a joined cluster compare its JoinOptions.Gift with those of the others, before PrepareStore. It can be nil.
 	Agree func(ctx context.Context, s store.Store, gifts func(context.Context) [][]byte) error
+	// Reissue is called for each TLS handshake, with the advertised hosts that the properties may not name. It returns a certificate instead of
+	// the stored one, or nil. It can be nil.
+	Reissue func(stored *x509.Certificate, hosts ...string) *tls.Certificate
+	// OtherBrokers gets their addresses for the listener of Started.Address: before Ready, and later at each change. It can be nil.
+	OtherBrokers func(addresses []string)
 	// PrepareStore gets the metadata store before the node reads it. It can be nil.
 	PrepareStore func(context.Context, store.Store) error
 	Join         JoinOptions
@@ -126,7 +133,7 @@ func (c Config) runNode(ctx context.Context, begun time.Time) error {
 	started, err := n.start(running)
 	if err == nil {
 		started.Duration = c.Now().Sub(begun)
-		c.Ready(started)
+		n.announce(started)
 		<-running.Done()
 	}
 	if p, ok := errors.AsType[*pause](context.Cause(running)); ok {

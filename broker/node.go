@@ -171,7 +171,7 @@ func (n *node) openDoors() error {
 	if n.certificates, err = door.NewCertificates(n.Values, listeners, n.Now, n.Logger); err != nil {
 		return err
 	}
-	n.doors, err = door.New(door.Options{Values: n.Values, Listeners: listeners, Certificates: n.certificates, Image: n.image, Now: n.Now, Logger: n.Logger})
+	n.doors, err = door.New(door.Options{Values: n.Values, Listeners: listeners, Certificates: n.certificates, Reissue: n.reissue(), Image: n.image, Now: n.Now, Logger: n.Logger})
 	return err
 }
 

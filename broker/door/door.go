@@ -25,7 +25,8 @@ import (
 // Door is the security of one listener. A PLAINTEXT listener has none.
 type Door struct {
 	listener     string
-	certificates *certs.Source // nil without TLS
+	certificates *certs.Source                                                   // nil without TLS
+	reissue      func(stored *x509.Certificate, local net.Addr) *tls.Certificate // can be nil
 	rules        certs.Rules
 	sasl         sasl.Server // nil without SASL
 	// isNode reports whether a principal is the one with which this node itself connects to this listener of other nodes.
@@ -116,7 +117,7 @@ func (d *Door) admit(ctx context.Context, nc net.Conn, versions func(*api.Reques
 }
 
 func (d *Door) shakeHands(nc net.Conn) (*TLSConn, error) {
-	c := newTLSConn(nc, d.certificates.Server(), &d.batches)
+	c := newTLSConn(nc, d.settingsFor(nc), &d.batches)
 	err := c.Handshake()
 	if err != nil {
 		d.CountFailedLogin()
@@ -127,6 +128,9 @@ func (d *Door) shakeHands(nc net.Conn) (*TLSConn, error) {
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		return nil, errors.New("the client has left during the TLS handshake: perhaps it does not trust the broker's certificate")
+	case distrusts(err):
+		return nil, fmt.Errorf("TLS handshake failed: the client probably does not trust the broker's certificate; "+
+			"give it the authority with ssl.ca.location or ssl.truststore.location, and check the host name: %w", err)
 	case err != nil:
 		return nil, fmt.Errorf("TLS handshake failed: %w", err)
 	}

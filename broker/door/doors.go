@@ -1,6 +1,8 @@
 package door
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,6 +17,8 @@ type Options struct {
 	Values       config.Values
 	Listeners    config.Listeners
 	Certificates Certificates
+	// Reissue returns a certificate instead of a stored one that does not fit these hosts, or else nil. It can be nil.
+	Reissue func(stored *x509.Certificate, hosts ...string) *tls.Certificate
 	// Image returns the newest metadata, or nil while the node has none.
 	Image  func() *metadata.Image
 	Now    func() time.Time
@@ -49,6 +53,7 @@ func newDoor(o Options, l config.Listener) (d *Door, err error) {
 		listener: l.Name, now: o.Now, maxFrame: int32(config.SASLServerMaxReceiveSize.Of(v)),
 		failureDelay: config.Millis(config.ConnectionFailedAuthenticationDelayMs.Of(v)),
 		certificates: o.Certificates.Sources[l.Name],
+		reissue:      o.reissueFor(l),
 		isNode:       func(string) bool { return false },
 	}
 	if l.HasTLS() && d.certificates == nil {

@@ -16,6 +16,8 @@ import (
 	"blumfeld/security/certs"
 )
 
+const brokerName = "Blumfeld broker"
+
 const (
 	day = 24 * time.Hour
 	// Each client has a copy of the authority, so it outlives the data.
@@ -76,7 +78,7 @@ func (s *Site) renew(now time.Time) error {
 			return nil
 		}
 	}
-	pair, err := authority.Issue("Blumfeld broker", hosts, now, certificateLife)
+	pair, err := authority.Issue(brokerName, hosts, now, certificateLife)
 	if err != nil {
 		return err
 	}
@@ -100,6 +102,11 @@ func (s *Site) hosts() []string {
 			}
 		}
 	}
+	return certifiable(hosts)
+}
+
+// certifiable returns hosts as a certificate has them, sorted. It changes its argument.
+func certifiable(hosts []string) []string {
 	for i, host := range hosts {
 		hosts[i], _, _ = strings.Cut(strings.ToLower(host), "%")
 		if ip := net.ParseIP(hosts[i]); ip != nil {

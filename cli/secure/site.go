@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"sync"
@@ -52,6 +53,11 @@ type Site struct {
 	lock   io.Closer
 	stop   func()
 
+	spares     spares
+	advertised []string // the hosts in the properties
+	address    string   // of this broker; empty until it is ready
+	others     []string // the addresses of the other brokers
+
 	mu                     sync.Mutex // only the start changes these fields, so it reads them without the lock
 	authority              certs.Pair
 	password               string
@@ -71,6 +77,12 @@ func Open(p config.Properties, files vfs.FS, logger *slog.Logger) (*Site, error)
 		return nil, err
 	}
 	s := &Site{Values: v, files: files, logger: logger, stop: func() {}}
+	listeners, _ := v.Listeners() // Parse has checked them
+	for _, l := range listeners.Advertised {
+		if !net.ParseIP(l.Host).IsUnspecified() {
+			s.advertised = append(s.advertised, l.Host)
+		}
+	}
 	if err := s.open(p); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("--secure: %w", err)
@@ -104,7 +116,10 @@ func (s *Site) open(p config.Properties) (err error) {
 	}
 	s.newAuthority = exists(s.path(newAuthorityFile))
 	if err := s.renew(time.Now()); err != nil {
-		return err
+		if _, unusable := s.readPair(brokerFile); unusable != nil {
+			return err
+		}
+		s.logger.Error("cannot renew the certificate", "err", err) // `reissue` needs no disk
 	}
 	if err := s.loadPassword(); err != nil {
 		return err
@@ -140,11 +155,13 @@ func (s *Site) Close() {
 func (s *Site) Configure(c broker.Config) broker.Config {
 	ready := c.Ready
 	c.Values, c.Join.Gift, c.Agree = s.Values, s.gift, s.agree
+	c.Reissue, c.OtherBrokers = s.reissue, s.listOthers
 	if s.newAdmin {
 		c.PrepareStore = s.forgetAdmin
 	}
 	c.Ready = func(started broker.Started) {
-		if err := errors.Join(s.writeClientFiles(started.Address), s.settle()); err != nil {
+		s.address = started.Address
+		if err := errors.Join(s.writeClientFiles(s.servers()), s.settle()); err != nil {
 			s.logger.Error("cannot update the files of --secure", "err", err)
 		}
 		ready(started)
