@@ -3,11 +3,12 @@ package admin
 import (
 	"context"
 	"math"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/internal/units"
 )
 
 // Point is a place in each of several partitions: an offset, or the first record since a time. The zero value is the end.
@@ -28,10 +29,8 @@ func ParsePoint(text string, now time.Time) (Point, error) {
 	if ago, err := time.ParseDuration(text); err == nil && ago > 0 {
 		return Point{Time: now.Add(-ago)}, nil
 	}
-	if number, ok := strings.CutSuffix(text, "d"); ok {
-		if days, err := strconv.ParseUint(number, 10, 16); err == nil && days > 0 {
-			return Point{Time: now.Add(-time.Duration(days) * 24 * time.Hour)}, nil
-		}
+	if ms, ok := units.Milliseconds(text); ok && ms > 0 && ms <= time.Duration(math.MaxInt64).Milliseconds() {
+		return Point{Time: now.Add(-time.Duration(ms) * time.Millisecond)}, nil
 	}
 	day := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
 	switch strings.ToLower(text) {
@@ -53,6 +52,10 @@ func ParsePoint(text string, now time.Time) (Point, error) {
 		if t, err := time.ParseInLocation(format, text, now.Location()); err == nil && !t.IsZero() {
 			return Point{Time: t}, nil
 		}
+	}
+	// This is how the console prints a time. Go would take the name of any other zone for UTC.
+	if t, err := time.ParseInLocation(time.DateTime+" MST", text, now.Location()); err == nil && !t.IsZero() && (t.Location() == now.Location() || t.Location() == time.UTC) {
+		return Point{Time: t}, nil
 	}
 	return Point{}, errorf(kerr.InvalidRequest, "%q is no offset and no time. Write an offset like 1200, a time like 14:02 or 2026-01-31 14:02, "+
 		"or 15m for the last 15 minutes", text)

@@ -52,3 +52,15 @@ func TestParsePoint(t *testing.T) {
 		}
 	}
 }
+
+func TestPointsWithUnitsAndZones(t *testing.T) {
+	now := time.Date(2026, 1, 31, 14, 0, 0, 0, time.FixedZone("CET", 3600))
+	for text, ago := range map[string]time.Duration{ // 0: refused
+		"1w": 168 * time.Hour, "1d12h": 36 * time.Hour, "99999w": 0,
+		"2026-01-31 12:00:00.000 CET": 2 * time.Hour, "2026-01-31 12:00:00 UTC": time.Hour, "2026-01-31 12:00:00 PST": 0,
+	} {
+		if p, err := ParsePoint(text, now); (err != nil) != (ago == 0) || err == nil && now.Sub(p.Time) != ago {
+			t.Errorf("%s: got %v and %v, want %v ago", text, p.Time, err, ago)
+		}
+	}
+}
