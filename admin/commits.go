@@ -31,7 +31,7 @@ func (c *Commit) Lag() int64 {
 	return max(c.End-c.Offset, 0)
 }
 
-// Lag returns the sum of the lags of all partitions. It is -1 if the lag is unknown for all of them, or if it would be 0 although
+// Lag returns the sum of the lags of Commits; see also TotalLag. It is -1 if the lag is unknown for all of them, or if it would be 0 although
 // the end of a partition is unknown.
 func (g *Group) Lag() int64 {
 	sum := int64(-1)
@@ -158,6 +158,7 @@ func (c *Client) AddEnds(ctx context.Context, groups []*Group) error {
 		return err
 	}
 	ends := c.ListOffsets(ctx, m.Topics, Latest)
+	c.addUncommitted(ctx, groups, m.Topics, ends)
 	for _, g := range groups {
 		for _, at := range g.Commits {
 			if end, ok := ends[at.Place]; ok {
@@ -191,6 +192,7 @@ func ReadersOf(t *Topic, groups []*Group) (readers []*Group) {
 			reader.Commits = append(reader.Commits, &commit)
 		}
 		if reader.Commits != nil {
+			reader.findUncommitted(map[string]*Topic{t.Name: t})
 			readers = append(readers, &reader)
 		}
 	}

@@ -30,6 +30,8 @@ type Group struct {
 	Assignor          string
 	Members           []Member  // sorted by client
 	Commits           []*Commit // sorted by topic and partition
+	// Uncommitted has the partitions of the group's topics in which it has no offset. AddEnds and Readers set it.
+	Uncommitted []*Partition
 }
 
 // Topics returns the names of the topics that the group reads.

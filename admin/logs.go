@@ -16,7 +16,10 @@ const (
 
 // AddOffsets sets the start and the end of all partitions.
 func (c *Client) AddOffsets(ctx context.Context, topics []*Topic) {
-	starts, ends := c.ListOffsets(ctx, topics, Earliest), c.ListOffsets(ctx, topics, Latest)
+	setOffsets(topics, c.ListOffsets(ctx, topics, Earliest), c.ListOffsets(ctx, topics, Latest))
+}
+
+func setOffsets(topics []*Topic, starts, ends map[Place]int64) {
 	for _, t := range topics {
 		for _, p := range t.Partitions {
 			if start, ok := starts[p.Place()]; ok {
