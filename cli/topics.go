@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"blumfeld/broker/config"
+	"blumfeld/internal/units"
 )
 
 // parseTopics returns the topics of all flags --topic and of the value of topicsVariable.
@@ -18,6 +19,11 @@ func parseTopics(flags []string, variable string) ([]config.NewTopic, error) {
 			return nil, fmt.Errorf("--topic: %w", err)
 		}
 		topics = append(topics, more...)
+	}
+	for _, t := range topics {
+		if err := units.ResolveAll(t.Configs); err != nil {
+			return nil, fmt.Errorf("topic %q: %w", t.Name, err)
+		}
 	}
 	return topics, nil
 }

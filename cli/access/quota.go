@@ -14,6 +14,7 @@ import (
 	"blumfeld/admin"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/units"
 )
 
 // defaultName is how Kafka's tools print admin.Default.
@@ -74,19 +75,11 @@ func parseEntity(text string) (e admin.Entity, err error) {
 // parseLimit reads KEY=VALUE. A rate of bytes can have a unit.
 func parseLimit(text string) (key string, value float64, err error) {
 	key, number, _ := strings.Cut(text, "=")
-	factor := 1.0
-	for unit, size := range map[string]float64{"kB": 1e3, "KB": 1e3, "MB": 1e6, "GB": 1e9, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30} {
-		if rest, ok := strings.CutSuffix(number, unit); ok && strings.HasSuffix(key, "_byte_rate") {
-			number, factor = rest, size
-			break
-		}
+	if number, err = units.Resolve(key, number); err == nil {
+		value, err = strconv.ParseFloat(number, 64)
 	}
-	value, err = strconv.ParseFloat(number, 64)
-	if value *= factor; err != nil || !(value > 0) || math.IsInf(value, 0) {
+	if err != nil || !(value > 0) || math.IsInf(value, 0) {
 		return "", 0, call.Errorf(call.Usage, "%q is no limit", text).Try("Write a key and a positive number, as in producer_byte_rate=10MiB.")
-	}
-	if factor > 1 {
-		value = math.Round(value)
 	}
 	return key, value, nil
 }

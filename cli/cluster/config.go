@@ -12,8 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/admin"
+	"blumfeld/broker/config"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/units"
 )
 
 type property struct {
@@ -113,7 +115,8 @@ func configCommand(c *call.Call) *cobra.Command {
 			}
 			for _, key := range keys {
 				if !slices.ContainsFunc(found, func(p admin.Property) bool { return p.Name == key }) {
-					return call.Errorf(call.NotFound, "there is no key %q", key).Try("--all lists the keys, and blumfeld cluster config set KEY=VALUE changes one.")
+					return call.Errorf(call.NotFound, "%w", o.suggest(fmt.Errorf("there is no key %q", key), key)).
+						Try("--all lists the keys, and blumfeld cluster config set KEY=VALUE changes one.")
 				}
 			}
 			var rows []property
@@ -128,7 +131,7 @@ func configCommand(c *call.Call) *cobra.Command {
 	cmd.Flags().BoolVarP(&all, "all", "a", false, "also the keys that have their default")
 	cmd.AddCommand(o.addFlags(c, c.Asks(&cobra.Command{
 		Use: "set KEY=VALUE...", Short: "Change keys while the brokers run; by default for all brokers", Args: cobra.MinimumNArgs(1),
-		Example: "  blumfeld cluster config set message.max.bytes=4000000\n  blumfeld cluster config set --loggers 1 root=DEBUG\n" +
+		Example: "  blumfeld cluster config set message.max.bytes=4MiB\n  blumfeld cluster config set --loggers 1 root=DEBUG\n" +
 			"  blumfeld cluster config set --group packers share.auto.offset.reset=earliest",
 		RunE: run(c, func(ctx context.Context, a *admin.Client, args []string) error {
 			return o.change(ctx, c, a, kmsg.IncrementalAlterConfigOpSet, args)
@@ -157,6 +160,10 @@ func (o *owner) change(ctx context.Context, c *call.Call, a *admin.Client, op km
 		}
 		operation := admin.Operation{Name: key, Op: op}
 		if set {
+			var err error
+			if value, err = units.Resolve(key, value); err != nil {
+				return call.Errorf(call.Failed, "%w", err).Try("Nothing has changed.")
+			}
 			operation.Value = &value
 		}
 		operations, keys = append(operations, operation), append(keys, key)
@@ -175,7 +182,7 @@ func (o *owner) change(ctx context.Context, c *call.Call, a *admin.Client, op km
 	}
 	switch err := a.Configure(ctx, map[admin.Resource][]admin.Operation{r: operations}); {
 	case errors.Is(err, kerr.InvalidConfig), errors.Is(err, kerr.InvalidRequest):
-		return call.Errorf(call.Failed, "%w", err).Try("Nothing has changed. blumfeld cluster config --all lists the keys, and says which need a restart.")
+		return call.Errorf(call.Failed, "%w", o.suggest(err, keys...)).Try("Nothing has changed. blumfeld cluster config --all lists the keys, and says which need a restart.")
 	case err != nil:
 		return err
 	}
@@ -205,10 +212,24 @@ func (o *owner) checkKeys(ctx context.Context, a *admin.Client, keys []string) e
 	known, err := o.read(ctx, a)
 	for _, key := range keys {
 		if err == nil && !admin.IsUnlisted(key) && !slices.ContainsFunc(known, func(p admin.Property) bool { return p.Name == key }) {
-			return call.Errorf(call.NotFound, "brokers have no key %q", key).Try("See blumfeld cluster config --all. For a topic, see blumfeld topic alter.")
+			return call.Errorf(call.NotFound, "%w", o.suggest(fmt.Errorf("brokers have no key %q", key), key)).
+				Try("See blumfeld cluster config --all. For a topic, see blumfeld topic alter.")
 		}
 	}
 	return err
+}
+
+// suggest adds the right spelling of a key to an error.
+func (o *owner) suggest(err error, keys ...string) error {
+	switch {
+	case o.loggers != "":
+		return err
+	case o.group != "":
+		return config.GroupDefs().Suggest(err, keys...)
+	case o.metrics != "":
+		return config.ClientMetricsDefs().Suggest(err, keys...)
+	}
+	return config.BrokerDefs().Suggest(err, slices.DeleteFunc(slices.Clone(keys), admin.IsUnlisted)...)
 }
 
 func sourceName(s kmsg.ConfigSource) string {

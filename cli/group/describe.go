@@ -18,7 +18,10 @@ type description struct {
 	Protocol    string     `json:"protocol"`
 	Assignor    string     `json:"assignor"`
 	Members     []member   `json:"members"`
-	Partitions  []position `json:"partitions"`
+	Partitions  []position `json:"partitions"`  // those with a commit or a member
+	Uncommitted []position `json:"uncommitted"` // all without a commit; their lag is the number of their records
+
+	all []position
 }
 
 type member struct {
@@ -70,7 +73,7 @@ func describeCommand(c *call.Call) *cobra.Command {
 	return &cobra.Command{
 		Use: "describe GROUP", Short: "Show the members of a group, and its lag in each partition", Args: cobra.ExactArgs(1), ValidArgsFunction: call.First(c.Groups),
 		Example: `  blumfeld group describe billing
-  blumfeld group describe billing --json | jq .lag`,
+  blumfeld group describe billing --json | jq .total_lag`,
 		RunE: c.RunAdmin(func(ctx context.Context, a *call.Admin, args []string) error {
 			var g *admin.Group
 			err := a.Read(ctx, func() (err error) {
@@ -89,12 +92,18 @@ func describeCommand(c *call.Call) *cobra.Command {
 }
 
 func describe(g *admin.Group) description {
-	d := description{summarize(g), g.Coordinator, g.Protocol, g.Assignor, []member{}, []position{}}
+	d := description{summarize(g), g.Coordinator, g.Protocol, g.Assignor, []member{}, []position{}, []position{}, nil}
 	for _, m := range g.Members {
 		d.Members = append(d.Members, member{m.ID, m.ClientID, m.InstanceID, m.Host, newAssignment(m.Assigned), newAssignment(m.Standby), m.Client()})
 	}
 	for _, c := range g.Commits {
 		d.Partitions = append(d.Partitions, position{c.Topic, c.Partition, terminal.Number(c.Offset), terminal.Number(c.End), terminal.Number(c.Lag()), c.Client})
+	}
+	for _, p := range g.Positions() {
+		row := position{p.Topic, p.Partition, terminal.Number(p.Offset), terminal.Number(p.End), terminal.Number(p.TotalLag), p.Client}
+		if d.all = append(d.all, row); p.Offset < 0 && g.CommitsOffsets() {
+			d.Uncommitted = append(d.Uncommitted, row)
+		}
 	}
 	return d
 }
@@ -112,7 +121,10 @@ func (d *description) print(out *terminal.Terminal) error {
 		table.Row("Assignor:", d.Assignor)
 	}
 	table.Row("Members:", d.MemberCount)
-	table.Row("Lag:", d.Lag)
+	table.Row("Lag:", d.TotalLag)
+	if records := d.TotalLag - max(d.Lag, 0); records > 0 {
+		table.Row("No commit:", terminal.Count(len(d.Uncommitted), "partition")+" with "+terminal.Count(int64(records), "record")+", which the lag includes")
+	}
 	return errors.Join(table.Flush(), d.printPartitions(out), d.printMembers(out))
 }
 
@@ -126,7 +138,7 @@ func (d *description) printPartitions(out *terminal.Terminal) error {
 	}
 	out.Printf("\n")
 	table := out.Table(headers...)
-	for _, p := range d.Partitions {
+	for _, p := range d.all {
 		table.Row([]any{p.Topic, p.Partition, p.Offset, p.End, p.Lag, p.client}[:len(headers)]...)
 	}
 	return table.Flush()

@@ -12,7 +12,8 @@ import (
 
 // Command returns the command `group`.
 func Command(c *call.Call) *cobra.Command {
-	return call.Family("group", "List, describe, reset and delete groups of consumers", listCommand(c), describeCommand(c), resetCommand(c), deleteCommand(c))
+	return call.Family("group", "List, describe, reset and delete groups of consumers",
+		listCommand(c), describeCommand(c), resetCommand(c), deleteCommand(c), deleteOffsetsCommand(c))
 }
 
 // refuseActive spares the user a question whose answer the coordinator would refuse.

@@ -20,10 +20,11 @@ type summary struct {
 	MemberCount int             `json:"member_count"`
 	Lag         terminal.Number `json:"lag"`
 	Topics      []string        `json:"topics"`
+	TotalLag    terminal.Number `json:"total_lag"` // also counts the partitions without a commit
 }
 
 func summarize(g *admin.Group) summary {
-	return summary{g.Name, g.Type, g.State, len(g.Members), terminal.Number(g.Lag()), append([]string{}, g.Topics()...)}
+	return summary{g.Name, g.Type, g.State, len(g.Members), terminal.Number(g.Lag()), append([]string{}, g.Topics()...), terminal.Number(g.TotalLag())}
 }
 
 type listing struct {
@@ -46,7 +47,7 @@ func listCommand(c *call.Call) *cobra.Command {
 		Use: "list", Aliases: []string{"ls"}, Short: "List the groups with their lag", Args: cobra.NoArgs, ValidArgsFunction: cobra.NoFileCompletions,
 		Example: `  blumfeld group list
   blumfeld group list --topic orders --state empty
-  blumfeld group list --json | jq -r '.[] | select(.lag > 1000) | .name'`,
+  blumfeld group list --json | jq -r '.[] | select(.total_lag > 1000) | .name'`,
 		RunE: c.RunAdmin(o.run),
 	}
 	flags := cmd.Flags()
@@ -89,7 +90,7 @@ func (o *listing) run(ctx context.Context, a *call.Admin, _ []string) error {
 		}
 		table := o.c.Table("name", "type", "state", "members", "lag", "topics")
 		for _, g := range rows {
-			table.Row(g.Name, g.Type, g.State, g.MemberCount, g.Lag, g.Topics)
+			table.Row(g.Name, g.Type, g.State, g.MemberCount, g.TotalLag, g.Topics)
 		}
 		return table.Flush()
 	})

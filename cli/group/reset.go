@@ -89,6 +89,9 @@ func (o *resetting) run(ctx context.Context, a *call.Admin, args []string) error
 	if len(plan.Partitions) == 0 {
 		return call.Errorf(call.Failed, "the group %s has no offset to reset", g.Name).Try("Name a topic with --topic, and a place with --to.")
 	}
+	if len(reset.Topics) == 0 && reset.Shift == nil {
+		o.noteUncommitted(ctx, a, g)
+	}
 	if o.dryRun {
 		return o.c.Print(plan, func() error { plan.print(o.c.Terminal); return nil })
 	}
@@ -106,6 +109,18 @@ func (o *resetting) run(ctx context.Context, a *call.Admin, args []string) error
 		o.c.Printf("Reset %s of the group %s.\n", offsets, g.Name)
 		return nil
 	})
+}
+
+// noteUncommitted names what a reset without --topic leaves out.
+func (o *resetting) noteUncommitted(ctx context.Context, a *call.Admin, g *admin.Group) {
+	topics, _ := a.Topics(ctx, g.Topics()...) // the reset does not depend on the note
+	for _, t := range topics {
+		for _, reader := range admin.ReadersOf(t, []*admin.Group{g}) {
+			if n := len(reader.Uncommitted); n > 0 {
+				o.c.Notef("The reset leaves out %s of %s without a commit. --topic %s resets all partitions.\n", terminal.Count(n, "partition"), t.Name, t.Name)
+			}
+		}
+	}
 }
 
 func (o *resetting) find(ctx context.Context, a *call.Admin, name string) (*admin.Group, error) {

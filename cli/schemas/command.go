@@ -14,7 +14,7 @@ import (
 // Command returns the command `schema`.
 func Command(c *call.Call) *cobra.Command {
 	return call.Family("schema", "List, show, register, check and delete schemas",
-		listCommand(c), getCommand(c), registerCommand(c), checkCommand(c), deleteCommand(c), adoptCommand(c))
+		listCommand(c), getCommand(c), registerCommand(c), checkCommand(c), compatibilityCommand(c), modeCommand(c), deleteCommand(c), adoptCommand(c))
 }
 
 // withRegistry completes a command whose first operand, if it has one, is a subject.

@@ -10,8 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"blumfeld/admin"
+	"blumfeld/broker/config"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/units"
 )
 
 type alteration struct {
@@ -30,7 +32,7 @@ func alterCommand(c *call.Call) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "alter TOPIC [KEY=VALUE...]", Short: "Change the configuration of a topic", Args: cobra.MinimumNArgs(1), ValidArgsFunction: call.First(c.Topics),
 		Long: "Change the configuration of a topic. If the topic has records, and the change lets the brokers delete them earlier, the command asks.",
-		Example: `  blumfeld topic alter orders retention.ms=86400000 max.message.bytes=4194304
+		Example: `  blumfeld topic alter orders retention.ms=7d max.message.bytes=4MiB
   blumfeld topic alter orders --unset retention.ms`,
 		RunE: c.RunAdmin(o.run),
 	}
@@ -40,6 +42,9 @@ func alterCommand(c *call.Call) *cobra.Command {
 
 func (o *alteration) run(ctx context.Context, a *call.Admin, args []string) error {
 	values, err := parseConfigs(args[1:])
+	if err == nil {
+		err = units.ResolveAll(values)
+	}
 	if err != nil {
 		return err
 	}
@@ -61,11 +66,11 @@ func (o *alteration) run(ctx context.Context, a *call.Admin, args []string) erro
 	}
 	if risky := shortening(before, changes); len(risky) > 0 && !o.c.Yes {
 		if err := o.confirm(ctx, a, topics[0], changes, risky); err != nil {
-			return err
+			return suggest(err, values)
 		}
 	}
 	if err := a.AlterTopic(ctx, name, changes...); err != nil {
-		return err
+		return suggest(err, values)
 	}
 	after, err := a.Settings(ctx, name)
 	if err != nil {
@@ -84,7 +89,7 @@ func (o *alteration) changes(settings admin.Settings, values map[string]string) 
 	for _, key := range slices.Compact(slices.Sorted(slices.Values(o.unset))) {
 		old, err := settings.Find(key)
 		if err != nil {
-			return nil, call.Errorf(call.Failed, "%w", err).Try("See blumfeld topic describe --all-configs.")
+			return nil, call.Errorf(call.Failed, "%w", config.TopicDefs().Suggest(err, key)).Try("See blumfeld topic describe --all-configs.")
 		}
 		if _, set := values[key]; set {
 			return nil, call.Errorf(call.Usage, "%s cannot be both set and unset", key)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,6 +15,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/units"
 )
 
 type creation struct {
@@ -37,8 +39,8 @@ func createCommand(c *call.Call) *cobra.Command {
 		Use: "create TOPIC[:PARTITIONS[:REPLICAS]]...", Short: "Create topics", Args: cobra.MinimumNArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
 		Long: "Create topics. Each operand has the format of the broker's flag --topic. The flags apply where an operand says nothing.",
 		Example: `  blumfeld topic create orders:6
-  blumfeld topic create orders:6:3,retention.ms=86400000 prices:3:3:compact
-  blumfeld topic create orders returns -p 6 -c retention.ms=86400000 --if-not-exists`,
+  blumfeld topic create orders:6:3,retention.ms=7d prices:3:3:compact
+  blumfeld topic create orders returns -p 6 -c retention.ms=7d --if-not-exists`,
 		RunE: c.RunAdmin(o.run),
 	}
 	flags := cmd.Flags()
@@ -85,11 +87,14 @@ func (o *creation) parse(args []string) (topics []admin.NewTopic, err error) {
 			err = fmt.Errorf("%q names no topic", arg)
 		}
 		if err != nil {
-			return nil, call.Errorf(call.Usage, "%w", err).Try("Write a topic like orders, orders:6, or orders:6:3,retention.ms=86400000.")
+			return nil, call.Errorf(call.Usage, "%w", err).Try("Write a topic like orders, orders:6, or orders:6:3,retention.ms=7d.")
 		}
 		for _, in := range parsed {
 			t := admin.NewTopic{Name: in.Name, Partitions: o.partitions, ReplicationFactor: o.replicas, Configs: maps.Clone(common)}
 			maps.Copy(t.Configs, in.Configs)
+			if err := units.ResolveAll(t.Configs); err != nil {
+				return nil, err
+			}
 			if in.Partitions > 0 {
 				t.Partitions = in.Partitions
 			}
@@ -107,7 +112,7 @@ func parseConfigs(entries []string) (map[string]string, error) {
 	for _, entry := range entries {
 		key, value, ok := strings.Cut(entry, "=")
 		if !ok || key == "" {
-			return nil, call.Errorf(call.Usage, "%q is not KEY=VALUE", entry).Try("Write a configuration like retention.ms=86400000.")
+			return nil, call.Errorf(call.Usage, "%q is not KEY=VALUE", entry).Try("Write a configuration like retention.ms=7d.")
 		}
 		if _, twice := configs[key]; twice {
 			return nil, call.Errorf(call.Usage, "%s has two values", key)
@@ -123,7 +128,7 @@ func (o *creation) create(ctx context.Context, a *call.Admin, t admin.NewTopic) 
 	case err == nil:
 		return created{t.Name, int(t.Partitions), int(t.ReplicationFactor), true}, nil
 	case !errors.Is(err, kerr.TopicAlreadyExists):
-		return created{}, fmt.Errorf("cannot create the topic %s: %w", t.Name, err)
+		return created{}, fmt.Errorf("cannot create the topic %s: %w", t.Name, suggest(err, t.Configs))
 	case !o.ifNotExists:
 		return created{}, call.Errorf(call.Failed, "the topic %s exists already", t.Name).Try("Add --if-not-exists if that is fine.")
 	}
@@ -133,4 +138,8 @@ func (o *creation) create(ctx context.Context, a *call.Admin, t admin.NewTopic) 
 	}
 	s := summarize(existing[0])
 	return created{s.Name, s.PartitionCount, s.ReplicationFactor, false}, nil
+}
+
+func suggest(err error, configs map[string]string) error {
+	return config.TopicDefs().Suggest(err, slices.Sorted(maps.Keys(configs))...)
 }

@@ -20,11 +20,27 @@ type deleted struct {
 
 func deleteCommand(c *call.Call) *cobra.Command {
 	var ifExists bool
+	var match pattern
 	cmd := &cobra.Command{
-		Use: "delete TOPIC...", Aliases: []string{"rm"}, Short: "Delete topics with their records", Args: cobra.MinimumNArgs(1), ValidArgsFunction: c.Topics,
+		Use: "delete TOPIC...", Aliases: []string{"rm"}, Short: "Delete topics with their records", ValidArgsFunction: c.Topics,
+		Args: func(cmd *cobra.Command, names []string) error {
+			if match == "" {
+				return cobra.MinimumNArgs(1)(cmd, names)
+			}
+			if len(names) > 0 { // perhaps a shell has expanded the pattern
+				return errors.New("name either topics or --match, with the pattern in quotes")
+			}
+			return nil
+		},
 		Example: `  blumfeld topic delete orders
-  blumfeld topic delete orders prices --if-exists --yes`,
-		RunE: c.RunAdmin(func(ctx context.Context, a *call.Admin, names []string) error {
+  blumfeld topic delete orders prices --if-exists --yes
+  blumfeld topic delete --match 'test-*'`,
+		RunE: c.RunAdmin(func(ctx context.Context, a *call.Admin, names []string) (err error) {
+			if match != "" {
+				if names, err = findMatching(ctx, a, match, ifExists); err != nil {
+					return err
+				}
+			}
 			topics, err := findDeletable(ctx, a, names, ifExists)
 			if err != nil {
 				return err
@@ -54,7 +70,27 @@ func deleteCommand(c *call.Call) *cobra.Command {
 		}),
 	}
 	cmd.Flags().BoolVar(&ifExists, "if-exists", false, "do not fail if a topic does not exist")
+	cmd.Flags().Var(&match, "match", "instead of TOPIC: all topics whose names match this `PATTERN`, like 'test-*'")
 	return c.Asks(cmd)
+}
+
+func findMatching(ctx context.Context, a *call.Admin, match pattern, ifExists bool) (names []string, err error) {
+	var m *admin.Metadata
+	if err := a.Read(ctx, func() (err error) { m, err = a.Metadata(ctx, nil); return err }); err != nil {
+		return nil, err
+	}
+	if len(a.Gaps()) > 0 {
+		return nil, a.Blame(errors.New("the list of topics is incomplete. Nothing was deleted"))
+	}
+	for _, t := range m.Topics {
+		if !t.Internal && match.matches(t.Name) {
+			names = append(names, t.Name)
+		}
+	}
+	if len(names) == 0 && !ifExists {
+		return nil, call.Errorf(call.NotFound, "no topic matches %s", match).Try("See blumfeld topic list.")
+	}
+	return names, nil
 }
 
 func findDeletable(ctx context.Context, a *call.Admin, names []string, ifExists bool) (topics []*admin.Topic, err error) {

@@ -38,9 +38,10 @@ type setting struct {
 }
 
 type reader struct {
-	Name  string          `json:"name"`
-	State string          `json:"state"`
-	Lag   terminal.Number `json:"lag"`
+	Name     string          `json:"name"`
+	State    string          `json:"state"`
+	Lag      terminal.Number `json:"lag"`
+	TotalLag terminal.Number `json:"total_lag"` // also counts the partitions without a commit
 }
 
 func describeCommand(c *call.Call) *cobra.Command {
@@ -103,7 +104,7 @@ func describe(t *admin.Topic, disks map[int32][]admin.Disk, readers []*admin.Gro
 		d.Partitions = append(d.Partitions, row)
 	}
 	for _, g := range readers {
-		d.Groups = append(d.Groups, reader{g.Name, g.State, terminal.Number(g.Lag())})
+		d.Groups = append(d.Groups, reader{g.Name, g.State, terminal.Number(g.Lag()), terminal.Number(g.TotalLag())})
 	}
 	return d
 }
@@ -148,7 +149,7 @@ func (d *description) print(out *terminal.Terminal) error {
 		next("group", "state", "lag")
 	}
 	for _, g := range d.Groups {
-		table.Row(g.Name, g.State, g.Lag)
+		table.Row(g.Name, g.State, g.TotalLag)
 	}
 	return table.Flush()
 }

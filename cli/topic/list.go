@@ -30,6 +30,7 @@ func summarize(t *admin.Topic) summary {
 
 func listCommand(c *call.Call) *cobra.Command {
 	var internal bool
+	var match pattern
 	cmd := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List the topics", Args: cobra.NoArgs, ValidArgsFunction: cobra.NoFileCompletions,
 		Example: `  blumfeld topic list
@@ -41,11 +42,15 @@ func listCommand(c *call.Call) *cobra.Command {
 			}
 			topics := []summary{}
 			for _, t := range m.Topics {
-				if internal || !t.Internal {
+				if (internal || !t.Internal) && (match == "" || match.matches(t.Name)) {
 					topics = append(topics, summarize(t))
 				}
 			}
 			return a.Print(topics, func() error {
+				if len(topics) == 0 && match != "" {
+					c.Notef("No topic matches %s.\n", match.String())
+					return nil
+				}
 				if len(topics) == 0 {
 					c.Notef("There is no topic. Create one with blumfeld topic create NAME.\n")
 					return nil
@@ -59,5 +64,6 @@ func listCommand(c *call.Call) *cobra.Command {
 		}),
 	}
 	cmd.Flags().BoolVar(&internal, "internal", false, "also list Kafka's own topics, such as __consumer_offsets")
+	cmd.Flags().Var(&match, "match", "only topics whose names match this `PATTERN`, like 'test-*'")
 	return cmd
 }

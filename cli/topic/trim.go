@@ -124,7 +124,7 @@ func (o *trimming) plan(ctx context.Context, a *call.Admin, name string, before 
 		}
 	}
 	for _, g := range a.Readers(ctx, t) {
-		for _, at := range g.Commits {
+		for _, at := range g.Positions() {
 			if start, cut := plan.cuts[at.Partition]; cut && at.Offset < start {
 				plan.Behind = append(plan.Behind, g.Name)
 				break

@@ -107,13 +107,22 @@ func TestGroupTypes(t *testing.T) {
 				c.until([]string{"group", "list", "--type", kind, "--state", "stable", "--topic", orders}, `\A.*\n`+group+` +`+kind+` +Stable +1 +\S+ +`+orders+`\n\z`)
 				c.run("group", "reset", group, "--to", "earliest", "-t", orders, "-y").want(call.Failed, `has 1 member`, `Stop its consumers`)
 				c.run("group", "delete", group, "-y").want(call.Failed, `has 1 member`)
+				c.run("group", "delete-offsets", group, "-t", orders, "-y").want(call.Failed, `Stop these consumers`)
+				if kind != "share" {
+					c.until(describe, `^Lag: +20$`, `^`+orders+` +1 +- +10 +10 +worker$`)
+				}
 
 				leave()
 				c.until(describe, `^State: +Empty$`)
 				c.run("group", "reset", group, "--to", "4", "-t", orders, "-y").want(0, `^Reset 2 offsets`)
 				c.until(describe, `^Lag: +12$`, `^`+orders+` +1 +4 +10 +6\b`)
 				c.run("group", "reset", group, "--shift", "-1", "-t", orders+":1", "-y").want(0, `^`+orders+` +1 +4 +3 +-1$`)
-				c.until([]string{"group", "list", "--json"}, `\{"name":"`+group+`","type":"`+kind+`","state":"Empty","member_count":0,"lag":13,"topics":\["`+orders+`"\]\}`)
+				c.until([]string{"group", "list", "--json"}, `\{"name":"`+group+`","type":"`+kind+`","state":"Empty","member_count":0,"lag":13,"topics":\["`+orders+`"\],"total_lag":13\}`)
+				prices := c.hourlyTopic("prices", 1)
+				c.run("group", "reset", group, "--to", "1", "-t", prices, "-y").want(0)
+				c.wantOffsets(group, "[4 3 1]")
+				c.run("group", "delete-offsets", group, "-t", orders, "-y").want(0, `^Deleted 2 offsets`)
+				c.wantOffsets(group, "[1]")
 				c.run("group", "delete", group, "-y").want(0, `^Deleted the group `+group+`\.$`)
 				wait.For(t, func() error { return c.run(describe...).check(call.NotFound, `blumfeld group list`) })
 			})
@@ -245,5 +254,46 @@ func TestPartitionWithoutALeader(t *testing.T) {
 		c.run("group", "reset", "billing", "--to", "latest", "-y").want(call.Failed, `LEADER_NOT_AVAILABLE`, `Nothing has changed`)
 		c.run("topic", "trim", "orders", "--all", "-y").want(call.Failed, `no leader`)
 		c.run("topic", "delete", "orders", "-y").want(0)
+	})
+}
+
+func TestLagWithoutCommits(t *testing.T) {
+	each(t, func(t *testing.T, c *target) {
+		orders, billing := c.hourlyTopic("orders", 3), c.name("billing")
+		c.commitOffsets(billing, orders, 7)
+		c.run("topic", "trim", orders, "--before", "4", "-p", "2").want(call.Usage, `have not read all of these records: `+billing)
+		c.run("topic", "trim", orders, "--before", "4", "-p", "2", "-y").want(0)
+		c.until([]string{"group", "describe", billing}, `^Lag: +19$`, `^No commit: +2 partitions with 16 records`, ` 0 +7 +10 +3 .*\n.* 1 +- +10 +10 .*\n.* 2 +- +10 +6 `)
+		c.until([]string{"group", "describe", billing, "--json"}, `"lag":3,.*"total_lag":19,`, `"uncommitted":.*"partition":2,"offset":null,"end_offset":10,"lag":6\}\]`)
+		c.until([]string{"group", "list", "-t", orders}, `^`+billing+` .* 19 `)
+		c.until([]string{"topic", "describe", orders}, `^`+billing+` +Empty +19$`)
+		c.until([]string{"topic", "describe", orders, "--json"}, `"lag":3,"total_lag":19`)
+		c.run("group", "reset", billing, "--to", "latest", "-y").want(0, `leaves out 2 partitions`)
+		c.wantOffsets(billing, "[10]")
+	})
+}
+
+// The group goes on reading prices.
+func TestGroupDeleteOffsets(t *testing.T) {
+	each(t, func(t *testing.T, c *target) {
+		orders, prices, billing := c.hourlyTopic("orders", 3), c.hourlyTopic("prices", 1), c.name("billing")
+		c.commitOffsets(billing, orders, 1, 2, 3)
+		c.commitOffsets(billing, prices, 4)
+		c.client(kgo.ConsumerGroup(billing), kgo.ConsumeTopics(prices), kgo.DisableAutoCommit())
+		c.until([]string{"group", "describe", billing}, `^State: +Stable$`)
+		remove := func(args ...string) result {
+			return c.run(append([]string{"group", "delete-offsets", billing}, args...)...)
+		}
+		remove("-y").want(call.Usage, `--topic`)
+		remove("-t", orders, "-t", prices, "-y").want(call.Usage, `one topic`)
+		remove("-t", orders+":x", "-y").want(call.Usage, `not a partition`)
+		remove("-t", "", "-y").want(call.NotFound, `no offset`)
+		remove("-t", orders+":0,3", "-y").want(call.NotFound, `partition 3`)
+		remove("-t", orders).want(call.Usage, `^`+orders+` +2 +3$`, `--yes`)
+		remove("-t", orders+":1", "-y", "--json").want(0, `"partition":1,"old_offset":2,"new_offset":null`)
+		c.wantOffsets(billing, "[1 3 4]")
+		remove("-t", orders, "-y").want(0, `^Deleted 2 offsets`)
+		c.wantOffsets(billing, "[4]")
+		c.until([]string{"group", "describe", billing}, `^Lag: +6$`)
 	})
 }

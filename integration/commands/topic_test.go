@@ -214,3 +214,21 @@ func TestTopicTrim(t *testing.T) {
 		trim("--all", "-y").want(call.Failed, `compacted`)
 	})
 }
+
+func TestTopicPatterns(t *testing.T) {
+	eachOwn(t, func(t *testing.T, c *target) {
+		c.run("topic", "create", "test-1", "test-2", "latest-1", "_own").want(0)
+		c.commitOffsets("billing", "latest-1", 0)
+		c.run("topic", "list", "--match", "test-*").want(0, `\ANAME.*\ntest-1 .*\ntest-2 .*\n\z`)
+		c.run("topic", "list", "--match", "test").want(0, `No topic matches`)
+		c.run("topic", "delete", "--match", "test-*").want(call.Usage, `^test-2 `, `--yes`)
+		c.run("topic", "delete", "--match", "", "-y").want(call.Usage)
+		c.run("topic", "delete", "--match", "[", "-y").want(call.Usage)
+		c.run("topic", "delete", "--match", "test-1", "test-2", "-y").want(call.Usage, `in quotes`)
+		c.run("topic", "delete", "--match", "test-?", "-y", "--json").want(0, `\A\[\{"name":"test-1"\},\{"name":"test-2"\}\]$`)
+		c.run("topic", "delete", "--match", "test-?", "-y").want(call.NotFound)
+		c.run("topic", "delete", "--match", "test-?", "--if-exists").want(0)
+		c.run("topic", "delete", "--match", "*", "-y", "--json").want(0, `\A\[\{"name":"latest-1"\}\]$`)
+		c.run("topic", "delete", "--match", "_*", "-y", "--json").want(0, `\A\[\{"name":"_own"\}\]$`)
+	})
+}

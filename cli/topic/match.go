@@ -1,0 +1,27 @@
+package topic
+
+import (
+	"errors"
+	"path"
+	"strings"
+)
+
+// pattern is the value of --match.
+type pattern string
+
+func (p *pattern) String() string { return string(*p) }
+func (p *pattern) Type() string   { return "string" }
+
+func (p *pattern) Set(text string) error {
+	if _, err := path.Match(text, ""); err != nil || text == "" {
+		return errors.New("write a pattern with *, ? or [0-9], like 'test-*'")
+	}
+	*p = pattern(text)
+	return nil
+}
+
+// matches treats a leading _ as a shell treats a dot, so that * spares topics such as _schemas.
+func (p *pattern) matches(name string) bool {
+	ok, _ := path.Match(p.String(), name)
+	return ok && strings.HasPrefix(name, "_") == strings.HasPrefix(p.String(), "_")
+}
