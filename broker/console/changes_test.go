@@ -91,7 +91,7 @@ func TestChangesNeedTheToken(t *testing.T) {
 	s.produce(&kgo.Record{Topic: "orders", Value: []byte("a")})
 	s.commit("billing", "orders", 1)
 	form := url.Values{"name": {"orders"}, "before": {"0:1"}, "target": {"orders"}, "from": {"0:0"}, "to": {"0:1"}, "topic": {"orders"}, "offsets": {"0:0"}}
-	for _, action := range []string{"write", "send", "sending", "empty", "reset", "delete-group"} {
+	for _, action := range []string{"write", "send", "sending", "empty", "reset", "delete-group", "delete-offsets", "subject-settings"} {
 		form.Set("token", s.token())
 		if resp, _ := s.request("POST", action, form, "Origin", "http://evil.example"); resp.StatusCode != http.StatusForbidden {
 			t.Errorf("%s: a foreign page gets the status %d, want 403", action, resp.StatusCode)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"blumfeld/admin"
+	"blumfeld/internal/units"
 )
 
 type configurationPage struct {
@@ -68,11 +69,15 @@ func changeSetting(ctx context.Context, v *visit) (any, error) {
 		return nil, err
 	}
 	page.Value = strings.TrimSpace(v.form.Get("value"))
-	change := admin.Change{Old: page.Setting, Value: &page.Value}
-	if v.form.Has("reset") {
-		change.Value = nil
+	change := admin.Change{Old: page.Setting}
+	if !v.form.Has("reset") {
+		change.Value = new(string)
+		*change.Value, err = units.Resolve(page.Setting.Name, page.Value)
 	}
-	if err := v.admin.AlterTopic(ctx, page.Topic.Name, change); err != nil {
+	if err == nil {
+		err = v.admin.AlterTopic(ctx, page.Topic.Name, change)
+	}
+	if err != nil {
 		page.Error = sentence(err)
 		return page, nil
 	}

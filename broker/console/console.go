@@ -49,6 +49,8 @@ type Options struct {
 	// Schemas returns the state of the schema registry. With `current`, it has all that was registered before the call. If it is nil, there are
 	// no schemas.
 	Schemas func(ctx context.Context, current bool) (*registry.State, error)
+	// Registry has the routes of the schema registry. It finds the visitor in the context of a request. If it is nil, subjects cannot change.
+	Registry http.Handler
 	// Go runs a function in a goroutine of its own. The function gets the values of ctx, but its context ends only when the broker stops. Then the
 	// broker waits for the end of the function.
 	Go func(ctx context.Context, f func(context.Context))
@@ -110,12 +112,16 @@ func routes() []route {
 		{"GET /subjects", "topics", "subjects", onTopic(acl.Describe), readSubjects},
 		{"GET /schemas", "schemas", "schemas", anyone, readSchemas},
 		{"GET /subject", "schemas", "subject", anyone, readSubject},
+		{"GET /subject-settings", "schemas", "subject_settings", anyone, readSubjectSettings},
+		{"POST /subject-settings", "schemas", "subject_settings", anyone, changeSubjectSetting},
 		{"GET /schema", "schemas", "schema", anyone, readVersion},
 		{"GET /difference", "schemas", "difference", anyone, readDifference},
 		{"GET /groups", "groups", "groups", anyone, readGroups},
 		{"GET /group", "groups", "group", onGroup(acl.Describe), readGroup},
 		{"GET /reset", "groups", "reset", onGroup(acl.Read), readReset},
 		{"POST /reset", "groups", "reset", onGroup(acl.Read), resetOffsets},
+		{"GET /delete-offsets", "groups", "delete_offsets", onGroup(acl.Delete), readDeleteOffsets},
+		{"POST /delete-offsets", "groups", "delete_offsets", onGroup(acl.Delete), deleteOffsets},
 		{"GET /delete-group", "groups", "delete_group", onGroup(acl.Delete), readDeleteGroup},
 		{"POST /delete-group", "groups", "delete_group", onGroup(acl.Delete), deleteGroup},
 		{"GET /brokers", "brokers", "brokers", anyone, readBrokers},
@@ -235,7 +241,7 @@ func (c *console) serve(r route) http.Handler {
 		}
 		c.write(w, status, page, frame{
 			Title: v.title, Section: r.section, Host: v.host, User: who.name(), Token: c.token(who), Notes: v.allNotes(), Page: data, Took: c.Now().Sub(v.now),
-			Stale: c.stale(),
+			Stale: c.stale(), Root: rootOf(request.URL),
 		})
 	})
 }

@@ -232,7 +232,7 @@ func TestRecords(t *testing.T) {
 			t.Errorf("%s: the kcat command does not contain %q:\n%s", tc.name, tc.kcat, page)
 		}
 	}
-	s.expect("topic?name=orders&partition=1", "2026-01-31 15:59:00.000", "source web", "Older records", "The same with kcat")
+	s.expect("topic?name=orders&partition=1", "2026-01-31 15:59:00.000 "+begin.Format("MST"), "source web", "Older records", "The same with kcat")
 	s.expect("record?name=orders&partition=1&offset=3", "Partition 1, offset 3", "key-7", "value-7", "source", "web", "-p 1 -o 3 -c 1 -J")
 
 	older := regexp.MustCompile(`rel="next" href="([^"]*)"`).FindStringSubmatch(s.get("topic?name=orders&partition=1"))
@@ -323,7 +323,7 @@ func TestLargeRecord(t *testing.T) {
 		if n := len(s.get(page)); n > 1_000_000 {
 			t.Errorf("%s has %d bytes", page, n)
 		}
-		s.expect(page, "20 MB")
+		s.expect(page, "19 MiB")
 	}
 	if got := s.get("value?name=large&partition=0&offset=0"); got != string(value) {
 		t.Errorf("the file has %d bytes, want %d", len(got), size)
@@ -349,7 +349,7 @@ func TestSlowClientsWithLargeValues(t *testing.T) {
 			t.Errorf("client %d gets the status %d, want %d", i+1, resp.StatusCode, want)
 		}
 	}
-	s.expect("topic?name=large", "17 MB")
+	s.expect("topic?name=large", "16 MiB")
 }
 
 func TestMissingThings(t *testing.T) {

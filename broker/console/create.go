@@ -3,10 +3,14 @@ package console
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 
 	"blumfeld/admin"
+	"blumfeld/broker/config"
+	"blumfeld/internal/units"
 )
 
 // createPage has the fields of the form, as the user has written them.
@@ -29,6 +33,7 @@ func createTopic(ctx context.Context, v *visit) (any, error) {
 	t, err := page.topic()
 	if err == nil {
 		_, err = v.admin.CreateTopic(ctx, t)
+		err = config.TopicDefs().Suggest(err, slices.Sorted(maps.Keys(t.Configs))...)
 	}
 	if err != nil {
 		page.Error = sentence(err)
@@ -57,7 +62,7 @@ func (p *createPage) topic() (t admin.NewTopic, err error) {
 		}
 		t.Configs[strings.TrimSpace(name)] = strings.TrimSpace(value)
 	}
-	return t, nil
+	return t, units.ResolveAll(t.Configs)
 }
 
 // optional reads a number. An empty field gives -1, which stands for the default of the broker.

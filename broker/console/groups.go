@@ -1,6 +1,12 @@
 package console
 
-import "context"
+import (
+	"context"
+	"slices"
+
+	"blumfeld/admin"
+	"blumfeld/security/acl"
+)
 
 // groupRow is a group with the chart of its lag during the last hour.
 type groupRow struct {
@@ -31,7 +37,7 @@ func readGroups(ctx context.Context, v *visit) (any, error) {
 	groups := all[:min(len(all), maxRows)]
 	v.admin.AddMembers(ctx, groups)
 	v.admin.AddCommits(ctx, groups)
-	if err := v.admin.AddEnds(ctx, groups); err != nil {
+	if err := v.addLag(ctx, groups); err != nil {
 		return nil, err
 	}
 	page := &groupsPage{groupRows(groups), len(all) - len(groups)}
@@ -46,11 +52,19 @@ func readGroup(ctx context.Context, v *visit) (any, error) {
 		return nil, err
 	}
 	v.title = g.Name
-	g.AddAssigned()
-	if err := v.admin.AddEnds(ctx, []*group{g}); err != nil {
+	if err := v.addLag(ctx, []*group{g}); err != nil {
 		return nil, err
 	}
 	page := &groupRow{group: g}
 	v.addPastLag(ctx, []*groupRow{page})
 	return page, nil
+}
+
+// addLag completes groups that have their members and commits. Members can read topics that the visitor may not ask about.
+func (v *visit) addLag(ctx context.Context, groups []*group) error {
+	for _, g := range groups {
+		g.AddAssigned()
+		g.Commits = slices.DeleteFunc(g.Commits, func(c *admin.Commit) bool { return c.Offset < 0 && !v.May(acl.Describe, acl.Topic(c.Topic)) })
+	}
+	return v.admin.AddEnds(ctx, groups)
 }

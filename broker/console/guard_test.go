@@ -22,7 +22,7 @@ func pages() []string {
 		"write?name=orders", "grow?name=orders&partitions=2", "grow?name=orders&partitions=" + url.QueryEscape(script), "send?name=orders&target=orders", "empty?name=orders", "reset?name=" + url.QueryEscape(script), "delete-group?name=" + url.QueryEscape(script),
 		"", "topics", "groups", "brokers", "drain?id=1", "create", "find?q=" + url.QueryEscape(script), "topic?name=orders", "topic?name=orders&from=0", "partitions?name=orders",
 		"configuration?name=orders", "setting?name=orders&key=retention.ms", "readers?name=orders", "delete?name=orders", "record?name=orders&partition=0&offset=0", "record?name=orders&partition=0&offset=0&as=text",
-		"record?name=orders&partition=0&offset=1",
+		"record?name=orders&partition=0&offset=1", "delete-offsets?name=" + url.QueryEscape(script) + "&topic=" + url.QueryEscape(script),
 		"topic?name=orders&q=" + url.QueryEscape(script), "search?name=orders&q=alert", "tail?name=orders&live=on&at=0", "group?name=" + url.QueryEscape(script),
 	}
 }

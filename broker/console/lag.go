@@ -159,6 +159,13 @@ func (h *past) lag(g *group, positions map[position][]int64) *chart {
 			}
 		}
 	}
+	for _, p := range g.Uncommitted {
+		for i, end := range h.ends[p.Place()] {
+			if p.Start >= 0 {
+				lags[i].n += max(end-p.Start, 0)
+			}
+		}
+	}
 	title := "Lag during the last hour: at most " + plural(largest(lags), "record")
 	c := newChart(title, h.times[0], h.times[len(lags)-1], lags)
 	c.Unit = "records"

@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"blumfeld/internal/verdict"
@@ -95,21 +96,17 @@ func (page *overviewPage) addGroups(ctx context.Context, v *visit) error {
 	groups := v.admin.ListGroups(ctx)
 	page.GroupCount = len(groups)
 	v.admin.AddCommits(ctx, groups)
-	if err := v.admin.AddEnds(ctx, groups); err != nil {
+	v.admin.AddMembers(ctx, slices.DeleteFunc(slices.Clone(groups), func(g *group) bool { return !g.IsActive() }))
+	if err := v.addLag(ctx, groups); err != nil {
 		return err
 	}
 	for _, g := range groups {
-		page.Lag += max(g.Lag(), 0)
+		page.Lag += max(g.TotalLag(), 0)
 	}
 	if page.Lag == 0 && (len(v.admin.Gaps()) > 0 || page.Problems.Has("no_leader")) { // groups or ends are missing
 		page.Lag = -1
 	}
 	page.Groups = mostBehind(groupRows(groups), overviewRows)
-	var listed []*group
-	for _, row := range page.Groups {
-		listed = append(listed, row.group)
-	}
-	v.admin.AddMembers(ctx, listed)
 	return nil
 }
 

@@ -34,6 +34,6 @@ func readReaders(ctx context.Context, v *visit) (any, error) {
 // mostBehind returns the n groups with the largest lag, the largest first.
 func mostBehind(groups []*groupRow, n int) []*groupRow {
 	sorted := slices.Clone(groups)
-	slices.SortStableFunc(sorted, func(a, b *groupRow) int { return cmp.Compare(b.Lag(), a.Lag()) })
+	slices.SortStableFunc(sorted, func(a, b *groupRow) int { return cmp.Compare(b.TotalLag(), a.TotalLag()) })
 	return sorted[:min(len(sorted), n)]
 }

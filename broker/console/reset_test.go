@@ -90,3 +90,21 @@ func TestDeleteGroup(t *testing.T) {
 	s.expect("groups", "There is no group yet")
 	s.refuse("delete-group", s.formOf(page, "delete-group"), http.StatusNotFound, "does not exist")
 }
+
+func TestWholeLagAndDeletedOffsets(t *testing.T) {
+	s := open(t, kafkatest.Topic("orders", 1), kafkatest.Topic("prices", 2))
+	s.produce(&kgo.Record{Topic: "orders"}, &kgo.Record{Topic: "prices"}, &kgo.Record{Topic: "prices", Partition: 1}, &kgo.Record{Topic: "prices", Partition: 1})
+	s.commit("billing", "prices", 0)
+	s.consumeOne("billing", "billing-1")
+	s.expect("", "Consumer lag 3 records", "billing Stable 1 3")
+	s.expect("groups", "prices 1 3")
+	s.expect("readers?name=prices", "billing Stable 3")
+	s.expect("group?name=billing", "Lag: 3", "at most 3 records", "prices 0 0 1 1 prices 1 none 2 2", "1 partition without a commit")
+
+	s.expect("delete-offsets?name=billing&topic=orders", "Stop these consumers first")
+	form := s.formOf(s.get("delete-offsets?name=billing&topic=prices"), "delete-offsets")
+	s.expect(s.change("delete-offsets", form), "Lag: 0", "orders 0 billing-1 1 1 0 Reset")
+	s.refuse("delete-offsets", form, http.StatusNotFound, "has no offset")
+	form.Set("topic", "orders")
+	s.refuse("delete-offsets", form, http.StatusConflict, "Stop these consumers first")
+}

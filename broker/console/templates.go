@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"html/template"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
+
+	"blumfeld/internal/units"
 )
 
 //go:embed pages
@@ -21,6 +24,7 @@ var assets embed.FS
 type frame struct {
 	Title, Section string
 	Host           string
+	Root           string // see rootOf
 	User           string // empty without security
 	Token          string // each form sends it back; see checkChange
 	Stale          bool   // see console.stale
@@ -40,11 +44,17 @@ func (f frame) Every() string {
 	return "30s"
 }
 
+// rootOf returns what the links of the frame need in front. That is "", except for an unknown path with several parts.
+func rootOf(address *url.URL) string {
+	const deepest = 32 // a long path must not make a huge page
+	return strings.Repeat("../", min(strings.Count(strings.TrimPrefix(address.EscapedPath(), "/"), "/"), deepest))
+}
+
 func parseTemplates() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
 		"counted": counted, "recordCount": recordCount,
 		"number": number, "size": size, "plural": plural, "list": list, "time": formatTime, "camel": camel, "formats": allFormats,
-		"format": formatName, "version": versionAddress,
+		"format": formatName, "version": versionAddress, "short": units.Short,
 	}).ParseFS(pages, "pages/*.html"))
 }
 
@@ -79,17 +89,17 @@ func plural(n any, noun string) string {
 	return text + " " + noun
 }
 
-// size writes a number of bytes like "2.6 GB". A negative number is a size that the visitor may not see.
+// size writes a number of bytes like "2.6 GiB". A negative number is a size that the visitor may not see.
 func size(bytes int64) string {
 	if bytes < 0 {
 		return "–"
 	}
-	if bytes < 1000 {
+	if bytes < 1024 {
 		return plural(bytes, "byte")
 	}
 	value, unit := float64(bytes), ""
-	for _, unit = range []string{"KB", "MB", "GB", "TB", "PB", "EB"} {
-		if value /= 1000; value < 999.5 {
+	for _, unit = range []string{"KiB", "MiB", "GiB", "TiB", "PiB", "EiB"} {
+		if value /= 1024; value < 999.5 {
 			break
 		}
 	}
@@ -123,5 +133,5 @@ func formatTime(t time.Time) string {
 	if t.UnixMilli() < 0 {
 		return "no time" // the timestamp -1 means that the producer has set none
 	}
-	return t.Format("2006-01-02 15:04:05.000")
+	return t.Format("2006-01-02 15:04:05.000 MST")
 }

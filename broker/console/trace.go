@@ -137,7 +137,7 @@ func (r exchangeRow) Name() string { return fmt.Sprintf("%s v%d", kmsg.NameForKe
 func (r exchangeRow) Client() content { return newContent([]byte(r.ClientID), lineBytes) }
 
 // Clock returns the time without the date.
-func (r exchangeRow) Clock() string { return r.Time.Format("15:04:05.000") }
+func (r exchangeRow) Clock() string { return r.Time.Format("15:04:05.000 MST") }
 
 // Milliseconds returns the latency.
 func (r exchangeRow) Milliseconds() string {

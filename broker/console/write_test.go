@@ -89,7 +89,7 @@ func TestWriteRecordRefused(t *testing.T) {
 	s.refuse("write", s.writing("partition", "1"), 200, `no partition "1"`)
 	s.refuse("write", s.writing("headers", "source"), 200, "not in the form name=value")
 	s.refuse("write", s.writing("value", "broken \xff text"), http.StatusBadRequest, "no text in UTF-8")
-	s.refuse("write", s.preview(s.writing("value", strings.Repeat("x", 200_000)), "This writes 200 KB"), 200, "max.message.bytes")
+	s.refuse("write", s.preview(s.writing("value", strings.Repeat("x", 200_000)), "This writes 195 KiB"), 200, "max.message.bytes")
 	s.refuse("write", s.writing("value", strings.Repeat("x", 10_000_000)), http.StatusRequestEntityTooLarge, "Nothing was changed")
 	s.refuse("write", s.preview(s.writing("name", "prices", "value", "a"), "refuses records without a key"), 200, "key")
 	s.expect("topics", "orders 1 0", "prices 1 0")

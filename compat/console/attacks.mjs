@@ -87,6 +87,6 @@ export async function attacks(suite) {
   await attack('a search for an expression that is too large', () => {}, search('/((a{100}){100}){100}/'), 'expression')
 
   await attack('a value of 100 MB', () => write(Buffer.alloc(100_000_000, 'large ')), 'topic?name=attacks', 'large large')
-  await attack('a record of 100 MB', () => {}, 'record?name=attacks&partition=0&offset=2', 'The first 262 KB of 100 MB')
+  await attack('a record of 100 MB', () => {}, 'record?name=attacks&partition=0&offset=2', 'The first 256 KiB of 95 MiB')
   await attack('broken UTF-8', () => write(Buffer.from([0xff, 0xfe, 0x3c, 0xc3, 0x3e])), 'record?name=attacks&partition=0&offset=3', 'ff fe 3c c3 3e')
 }

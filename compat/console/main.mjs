@@ -8,9 +8,10 @@ import { pages } from './pages.mjs'
 import { records } from './records.mjs'
 import { schemas } from './schemas.mjs'
 import { screenshots } from './screenshots.mjs'
+import { settings } from './settings.mjs'
 import { load, Suite } from './suite.mjs'
 
-const suites = { 'new-user': newUser, pages, records, schemas, brokers, markup, network, attacks, screenshots }
+const suites = { 'new-user': newUser, pages, records, schemas, settings, brokers, markup, network, attacks, screenshots }
 const slow = ['attacks']
 const onlyByName = ['screenshots'] // this suite changes files of the repository, so it runs only if the arguments name it
 
