@@ -49,6 +49,7 @@ func (n *node) pages(s *server.Server, site site, set *replica.Set, measured *me
 			Consumed: func() int64 { return s.Traffic().Consumed },
 			Go:       s.Background,
 			Schemas:  schemas.State,
+			Registry: n.registryRoutes(schemas),
 			SearchOwn: func(ctx context.Context, topic string, ids []int32, q search.Query, report func(search.Update)) error {
 				partitions := make([]*replica.Partition, len(ids))
 				for i, id := range ids {

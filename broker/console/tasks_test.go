@@ -44,7 +44,7 @@ func TestStreamsGroupPage(t *testing.T) {
 		in = kmsg.NewPtrStreamsGroupHeartbeatRequest()
 		in.Group, in.MemberID, in.MemberEpoch = "sales", "m", out.MemberEpoch
 	}
-	s.expect("groups", "sales Stable 1")
+	s.expect("groups", "sales Stable orders , prices , sales-repartition 1 0")
 	// The subtopology 0 has a task for each partition of orders. The topic prices has no partition 1.
 	s.expect("group?name=sales", "Stable , 1 member.", "sales-1 127.0.0.1 orders 0, 1; prices 0; sales-repartition 0, 1",
 		"orders 0 sales-1 none 0", "orders 1 sales-1 none 0", "prices 0 sales-1 none 0", "sales-repartition 0 sales-1 none 0", "sales-repartition 1 sales-1 none 0")

@@ -4,15 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
-	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"blumfeld/admin"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/units"
 )
 
 const (
@@ -133,11 +132,11 @@ func (m *mover) check(given func(flag string) bool) error {
 
 func (m *mover) parseThrottle() error {
 	if m.throttle != "" {
-		rate, err := humanize.ParseBytes(m.throttle)
-		if err != nil || rate == 0 || rate > math.MaxInt64 {
+		rate, ok := units.Bytes(m.throttle)
+		if !ok || rate == 0 {
 			return call.Errorf(call.Usage, "--throttle %q is not a number of bytes", m.throttle).Try("Write for example 50MB or 1GiB.")
 		}
-		m.rate = int64(rate)
+		m.rate = rate
 	}
 	return nil
 }

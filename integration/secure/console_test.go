@@ -64,6 +64,7 @@ var statusWithoutRights = map[string]int{
 	"GET /group": 403, "GET /reset": 403, "POST /reset": 403, "GET /delete-group": 403, "POST /delete-group": 403,
 	"GET /grow": 403, "POST /grow": 403, "POST /download": 403, "GET /drain": 403, "POST /drain": 403,
 	"GET /schemas": 200, "GET /subjects": 403, "GET /subject": 403, "GET /schema": 403, "GET /difference": 403,
+	"GET /delete-offsets": 403, "POST /delete-offsets": 403, "GET /subject-settings": 403, "POST /subject-settings": 403,
 	"GET /trace": 403, "GET /exchanges": 403,
 }
 
@@ -144,9 +145,9 @@ func testConsoleRoutes(t *testing.T, s *site) {
 			form["from"], form["to"] = []string{"0:0"}, []string{"0:1"}
 		case pattern == "POST /empty":
 			form.Set("id", hex.EncodeToString(id[:]))
-		case pattern == "GET /subject" || pattern == "GET /schema" || pattern == "GET /difference":
+		case pattern == "GET /subject" || pattern == "GET /schema" || pattern == "GET /difference" || path == "/console/subject-settings":
 			form.Set("name", "payroll-value")
-		case strings.Contains(path, "group") || strings.Contains(path, "reset"):
+		case strings.Contains(path, "group") || strings.Contains(path, "reset") || strings.Contains(path, "offsets"):
 			form.Set("name", "accountants")
 		}
 		status, body := alice.ask(method, path, form)
