@@ -89,10 +89,11 @@ var allowed = map[string][]string{
 	"broker/registry/journal":  {"broker/internal/committed", "broker/replica", "controller", "controller/metadata", "logstore", "protocol/batch"},
 	"broker/registry/validate": {"broker/config", "protocol/batch", "schema", "schema/codec"},
 	"broker/registry/rest":     {"schema/registry"},
+	"schema/internal/spelling": {},
 	"schema/codec":             {},
-	"schema/avro":              {"schema/codec"},
-	"schema/jsonschema":        {"schema/codec"},
-	"schema/protobuf":          {"schema/codec"},
+	"schema/avro":              {"schema/codec", "schema/internal/spelling"},
+	"schema/jsonschema":        {"schema/codec", "schema/internal/spelling"},
+	"schema/protobuf":          {"schema/codec", "schema/internal/spelling"},
 	"broker/console/schema":    {"schema", "schema/registry"},
 
 	"broker/console/internals": {"broker/share", "broker/share/state"}, // state has the format of __share_group_state
