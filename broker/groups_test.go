@@ -143,3 +143,19 @@ func testRetentionTimeOfOffsetCommit(t *testing.T) {
 		t.Errorf("offset of a version without a retention time: %s, want 7", got)
 	}
 }
+
+func TestOnlyKafkaPythonWaitsForItsFirstRebalance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, config.Properties{"offsets.topic.num.partitions": "1"})
+		r.dial().stabilize("loaded", nil, nil)
+		for software, want := range map[string]time.Duration{"kafka-python 3.0.12": 250 * time.Millisecond, "kafka-python 2.2.0": 0, "other 3.0": 0} {
+			c, hello := r.dial(), &kmsg.ApiVersionsRequest{Version: 4}
+			hello.ClientSoftwareName, hello.ClientSoftwareVersion, _ = strings.Cut(software, " ")
+			ask[*kmsg.ApiVersionsResponse](c, hello)
+			began := time.Now()
+			if _, code := c.stabilize(software, nil, nil); code != 0 || time.Since(began) != want {
+				t.Errorf("%s has its assignment after %v, want %v; error %d", software, time.Since(began), want, code)
+			}
+		}
+	})
+}

@@ -83,6 +83,8 @@ func TestClusterMove(t *testing.T) {
 		}
 		c.cluster("move %s --replicas 2 --yes", topic).want(0, `-0 +1 +1,[23] +3\.8 MiB$`, `^100% 6 of 6 moves, 3.8 MiB of 3.8 MiB$`)
 		c.awaitPlacement(topic, func(p kadm.PartitionDetail) bool { return len(p.ISR) == 2 })
+		c.awaitCluster("move "+topic+" --to 3 --dry-run", call.Failed, `lower --replicas`)
+		c.awaitCluster("move "+topic+" -p 0 --to 3 --dry-run", 0, `-0 +1,[23] +3 `)
 		c.cluster("move %s --off 1 --yes", topic).want(0)
 		c.awaitPlacement(topic, func(p kadm.PartitionDetail) bool { return len(p.ISR) == 2 && !slices.Contains(p.Replicas, 1) })
 	})

@@ -244,6 +244,6 @@ func TestClusterControllers(t *testing.T) {
 
 func TestClusterControllersAtControllerListener(t *testing.T) {
 	own(t, false, func(t *testing.T, c *target) {
-		c.awaitCluster("controllers -b "+strings.Replace(c.brokers[0], ":9092", ":9093", 1), 0, `^\d +active `, `^\d +standby `)
+		c.awaitCluster("controllers -b "+strings.Replace(c.brokers[0], ":9092", ":9093", 1), 0, `^\d +active .*:9093$`, `^\d +standby .*:9093$`)
 	})
 }

@@ -96,3 +96,10 @@ func (c *target) awaitStable(topic string, offset int64) {
 		return stable[topic][0].Offset == offset
 	})
 }
+
+func TestClusterWithoutTransactions(t *testing.T) {
+	own(t, true, func(t *testing.T, c *target) {
+		c.awaitCluster("transactions", 0, `no open transactions`)
+		c.awaitCluster("transactions --hanging", 0, `no hanging transactions`)
+	})
+}
