@@ -30,9 +30,12 @@ func Word(constant fmt.Stringer) string {
 	return strings.ReplaceAll(strings.ToLower(constant.String()), "_", "-")
 }
 
-// ParseResource reads TYPE:NAME, or the word cluster.
+// ParseResource reads TYPE:NAME, TYPE=NAME, or the word cluster.
 func ParseResource(text string) (acl.Resource, error) {
 	word, name, _ := strings.Cut(text, ":")
+	if strings.Contains(word, "=") { // as in a quota
+		word, name, _ = strings.Cut(text, "=")
+	}
 	kind, _ := kmsg.ParseACLResourceType(word)
 	switch {
 	case kind == acl.ClusterType && (name == "" || name == acl.ClusterName):

@@ -41,6 +41,9 @@ func mistypedCommand(root *cobra.Command, word string) error {
 	}
 	info, err := os.Stat(word)
 	isFile := err == nil && !info.IsDir()
+	if ours := hintForWord(root, word); ours != "" && !isFile {
+		return fmt.Errorf("%q is no command: did you mean %s?", word, ours)
+	}
 	switch similar := root.SuggestionsFor(word); {
 	case word != "" && len(similar) > 0 && isFile:
 		return fmt.Errorf("%q is no command: did you mean blumfeld %s? For the properties file, write ./%s", word, similar[0], word)
@@ -52,13 +55,13 @@ func mistypedCommand(root *cobra.Command, word string) error {
 	return nil
 }
 
-// explainFlag gives the cause if the flags of a broker are wrong: a mistyped command, or a habit from Kafka's start script.
+// explainFlag gives the cause of an unknown flag: a mistyped command, or a habit from another program.
 func explainFlag(cmd *cobra.Command, err error) error {
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
-	if !ok || cmd.HasParent() {
+	if !ok {
 		return err
 	}
-	if before := cmd.Flags().Args(); len(before) > 0 {
+	if before := cmd.Flags().Args(); len(before) > 0 && !cmd.HasParent() {
 		if err := mistypedCommand(cmd, before[0]); err != nil {
 			return err
 		}
@@ -68,7 +71,10 @@ func explainFlag(cmd *cobra.Command, err error) error {
 		dashes = "-"
 		name, _, _ = strings.Cut(letters, "=")
 	}
-	switch {
+	switch hint := hintForFlag(cmd, name); {
+	case hint != "":
+		return fmt.Errorf("unknown flag: %s%s; %s", dashes, name, hint)
+	case cmd.HasParent():
 	case name == "daemon":
 		return fmt.Errorf("%sdaemon is not supported, because the broker stays in the foreground: run it as a service, or with nohup and &", dashes)
 	case name == "name" || name == "loggc":

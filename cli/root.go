@@ -55,6 +55,9 @@ func Execute(ctx context.Context, c *call.Call, args []string) int {
 	case !explained:
 		e = call.Errorf(call.Usage, "%w", err).Try("Usage: %s; see %s --help.", cmd.UseLine(), cmd.CommandPath())
 	}
+	if word := cmd.Flags().Arg(0); e.Code == call.Usage && hintForWord(cmd, word) != "" {
+		e = call.UnknownCommand(cmd, word).Try("Did you mean %s?", hintForWord(cmd, word))
+	}
 	return c.Report(e)
 }
 
@@ -110,7 +113,7 @@ func newRoot(c *call.Call) *cobra.Command {
 	root.Flags().AddFlagSet(f.FlagSet)
 	root.Flags().Bool("version", false, "print the version, the commit and the version of Kafka that Blumfeld matches")
 	root.AddGroup(
-		&cobra.Group{ID: clusterGroup, Title: "Work with a running cluster, at localhost:9092 or -b HOST:PORT:"},
+		&cobra.Group{ID: clusterGroup, Title: "Work with a running cluster, at localhost:9092, -b HOST:PORT or a profile:"},
 		&cobra.Group{ID: nodeGroup, Title: "Look after one node; give these commands the flags of the node:"},
 	)
 	for _, cmd := range clusterCommands(c) {
@@ -120,7 +123,7 @@ func newRoot(c *call.Call) *cobra.Command {
 	for _, cmd := range commands() {
 		root.AddCommand(cmd.cobra(c, f))
 	}
-	root.AddCommand(versionCommand(c))
+	root.AddCommand(profileCommand(c), versionCommand(c))
 	usual := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		if cmd == root {

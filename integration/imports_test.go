@@ -19,12 +19,12 @@ import (
 // import both.
 var allowed = map[string][]string{
 	"":                         {"cli"},
-	"cli":                      {"broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/units", "internal/version", "logstore/vfs", "security/jaas"}, // cli opens the store for the broker. A temporary broker never syncs its files
-	"cli/container":            {"broker/config", "broker/kafkadir", "security/certs", "security/jaas", "security/sasl"},                                                                                                                                                                                                                                                                                       // kafkadir reads the node id of existing data
+	"cli":                      {"broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/internal/clientfile", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/units", "internal/version", "logstore/vfs", "security/jaas"}, // cli opens the store for the broker. A temporary broker never syncs its files
+	"cli/container":            {"broker/config", "broker/kafkadir", "security/certs", "security/jaas", "security/sasl"},                                                                                                                                                                                                                                                                                                                  // kafkadir reads the node id of existing data
 	"broker":                   {"broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota"},
 	"compat/security":          {"compat/broker", "compat/kafka", "compat/report", "integration/process"},
 	"cli/secure":               {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "internal/atomicfile", "logstore/vfs", "security/certs", "security/jaas", "security/sasl"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
-	"cli/access":               {"admin", "cli/call", "cli/terminal", "internal/units", "security/acl"},
+	"cli/access":               {"admin", "cli/call", "cli/internal/clientfile", "cli/terminal", "internal/units", "security/acl"},
 	"security/token":           {},
 	"security/oauth":           {"security/certs"},
 	"security/quota":           {},
@@ -105,8 +105,8 @@ var allowed = map[string][]string{
 	"broker/balance": {"admin/placement", "broker/config", "broker/peer", "controller", "controller/metadata"},
 
 	// The commands for a cluster are clients. They import no part of a broker, except the reader of properties.
-	"cli/call":          {"admin", "broker/config", "broker/config/provider", "broker/peer", "cli/terminal", "internal/verdict", "internal/verdict/survey", "security/certs", "security/jaas", "security/login"}, // peer logs in on a connection that then speaks HTTP
-	"cli/schemas":       {"admin", "broker/config", "cli/call", "cli/terminal", "internal/textfile", "schema", "schema/codec", "schema/registry"},                                                                // registry has the error codes and the names of subjects
+	"cli/call":          {"admin", "broker/config", "broker/config/provider", "broker/peer", "cli/internal/clientfile", "cli/terminal", "internal/verdict", "internal/verdict/survey", "security/certs", "security/jaas", "security/login"}, // peer logs in on a connection that then speaks HTTP
+	"cli/schemas":       {"admin", "broker/config", "cli/call", "cli/terminal", "internal/textfile", "schema", "schema/codec", "schema/registry"},                                                                                           // registry has the error codes and the names of subjects
 	"internal/textfile": {},
 	"cli/terminal":      {},
 	"cli/group":         {"admin", "cli/call", "cli/terminal"},
@@ -226,6 +226,8 @@ var allowed = map[string][]string{
 	"integration/proxy":      {},                                            // proxy causes network faults between a client and its brokers
 	"integration/txncheck":   {},                                            // txncheck owns the rules for correct transactions
 	"integration/workload":   {"integration/proxy", "integration/txncheck"}, // workload owns the clients of the tests with faults, and records their history for txncheck
+
+	"cli/internal/clientfile": {"broker/config", "internal/atomicfile", "security/certs", "security/jaas", "security/sasl"},
 }
 
 // everywhere lists the small packages that every package may import. Only tests and their tools need integration/wait.

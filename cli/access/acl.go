@@ -150,9 +150,22 @@ func addACLs(c *call.Call) *cobra.Command {
 		if err := a.AddACLs(ctx, bindings); err != nil {
 			return fmt.Errorf("cannot add the ACLs: %w", err)
 		}
+		warnOfUnknownUser(ctx, c, a, admin.Principal(g.User))
 		return printACLs(c, "Added "+terminal.Count(len(bindings), "ACL")+":", bindings)
 	})
 	return grantFlags(cmd, &g, "deny the operations", "only for clients at this IP `ADDRESS`, or in this CIDR block")
+}
+
+// warnOfUnknownUser finds a typing error in a cluster that has SCRAM users. Nobody can list the users of other logins.
+func warnOfUnknownUser(ctx context.Context, c *call.Call, a *call.Admin, principal string) {
+	name, isUser := strings.CutPrefix(principal, "User:")
+	if !isUser || principal == acl.Everyone || principal == acl.Anonymous || strings.Contains(name, "CN=") {
+		return
+	}
+	users, err := a.Users(ctx)
+	if _, exists := findUser(users, name); err == nil && len(users) > 0 && !exists {
+		c.Notef("warning: there is no SCRAM user %s. Unless it logs in another way, see blumfeld user list.\n", name)
+	}
 }
 
 // checkHost refuses a name, which no ACL would match, and "", which is what an unset variable of a script becomes.

@@ -50,13 +50,16 @@ func quotaTable(out *terminal.Terminal, quotas ...admin.Quota) error {
 const entityHelp = `
 
 ENTITY is user=NAME, client-id=NAME, both with a comma between them, or ip=ADDRESS. A word without = and a name, such as user, is the default:
-it limits each one that has no quota of its own.`
+it limits each one that has no quota of its own. As in ACLs, user:NAME works too.`
 
 func parseEntity(text string) (e admin.Entity, err error) {
 	fields := map[string]**string{"user": &e.User, "client-id": &e.ClientID, "ip": &e.IP}
 	var last *string
 	for part := range strings.SplitSeq(text, ",") {
 		kind, name, named := strings.Cut(part, "=")
+		if word, rest, ok := strings.Cut(part, ":"); ok && fields[strings.ToLower(word)] != nil { // as in an ACL
+			kind, name, named = strings.ToLower(word), rest, true
+		}
 		switch field := fields[kind]; {
 		case field == nil && last != nil && *last != admin.Default && named: // the name of a certificate, as in user=CN=a,O=b
 			*last += "," + part

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -85,7 +86,7 @@ func createUser(c *call.Call) *cobra.Command {
 		Use: "create NAME", Short: "Create a user", ValidArgsFunction: cobra.NoFileCompletions,
 		Long: "Create a user for SCRAM." + passwordHelp + " Under an authorizer, a new user needs rights: see blumfeld acl add.",
 		Example: `  blumfeld user create alice
-  blumfeld user create billing < password.txt`,
+  blumfeld user create billing --client-file billing.properties < password.txt`,
 	})
 }
 
@@ -102,6 +103,10 @@ func setUser(c *call.Call) *cobra.Command {
 func withPassword(c *call.Call, mustBeNew bool, cmd *cobra.Command) *cobra.Command {
 	mechanisms := cmd.Flags().StringSlice("mechanism", []string{"SCRAM-SHA-256", "SCRAM-SHA-512"}, "the mechanisms for which the password works")
 	iterations := cmd.Flags().Int32("iterations", 4096, "the cost of a login for the client, and of a guess for a thief of the metadata; at most 16384")
+	var file string
+	if mustBeNew {
+		cmd.Flags().StringVar(&file, "client-file", "", "also write a new properties `FILE` with the brokers, their certificates and this login")
+	}
 	cmd.Args = func(_ *cobra.Command, args []string) error {
 		if len(args) != 1 || args[0] == "" { // the message must not repeat a password
 			return errors.New("give one name; the password never goes on the command line")
@@ -129,7 +134,15 @@ func withPassword(c *call.Call, mustBeNew bool, cmd *cobra.Command) *cobra.Comma
 		obsolete := slices.DeleteFunc(old.Credentials, func(o admin.Credential) bool {
 			return slices.ContainsFunc(credentials, func(n admin.Credential) bool { return n.Mechanism == o.Mechanism })
 		})
+		if cmd.Flags().Changed("client-file") { // first, because a file is easier to take back than a user
+			if err := writeClientFile(ctx, c, a, file, u, password); err != nil {
+				return fmt.Errorf("cannot write the client file, so the user is not created: %w", err)
+			}
+		}
 		if err := a.SetUser(ctx, u, password, obsolete); err != nil {
+			if file != "" {
+				os.Remove(file)
+			}
 			return fmt.Errorf("cannot set the password of %s: %w", u.Name, err)
 		}
 		return c.Print(showUser(u), func() error {
@@ -137,6 +150,9 @@ func withPassword(c *call.Call, mustBeNew bool, cmd *cobra.Command) *cobra.Comma
 				c.Printf("Changed the password of %s.\n", u.Name)
 			} else {
 				c.Printf("Created the user %s.\n", u.Name)
+			}
+			if file != "" {
+				c.Printf("Wrote %s, for Java clients and --command-config. It has the password.\n", file)
 			}
 			return nil
 		})

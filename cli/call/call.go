@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"blumfeld/cli/internal/clientfile"
 	"blumfeld/cli/terminal"
 )
 
@@ -30,18 +31,26 @@ type Call struct {
 	ConfigFile string            // see Config
 	Overrides  map[string]string // replace properties of that file
 
-	config  *Config
-	clients []*kgo.Client
+	command     *cobra.Command // nil for the stand-ins for Kafka's tools, which therefore have no profile
+	profileFlag string
+	contact     contact
+	config      *Config
+	clients     []*kgo.Client
 }
 
 // DefaultTimeout is the default of --timeout. It is longer than a failover.
 const DefaultTimeout = 15 * time.Second
 
-// Connects gives a command and its subcommands the flags -b, --command-config, --json and --timeout.
+// Connects gives a command and its subcommands the flags -b, --command-config, --profile, --json and --timeout.
 func (c *Call) Connects(cmd *cobra.Command) *cobra.Command {
 	flags := cmd.PersistentFlags()
-	flags.StringVarP(&c.Brokers, "brokers", "b", "", "`HOST:PORT` of a broker, or several with commas; the default is $"+BrokersVariable+", else "+defaultBroker)
+	flags.StringVarP(&c.Brokers, "brokers", "b", "", "`HOST:PORT` of a broker, or several with commas; the default is $"+BrokersVariable+", else the profile, else "+defaultBroker)
 	flags.StringVar(&c.ConfigFile, "command-config", "", "properties `FILE` of a Kafka client, for TLS and the login; it can also name the brokers; the default is $"+ConfigVariable)
+	flags.StringVar(&c.profileFlag, "profile", "", "`NAME` of a profile with the brokers and the login; the default is that of blumfeld profile use")
+	cmd.RegisterFlagCompletionFunc("profile", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+		names, _ := clientfile.ProfilesOf(c.Getenv).Names()
+		return names, cobra.ShellCompDirectiveNoFileComp
+	})
 	flags.BoolVar(&c.AsJSON, "json", false, "print JSON, for programs")
 	flags.DurationVar(&c.Timeout, "timeout", DefaultTimeout, "how long to wait for each answer of the cluster")
 	return cmd
@@ -60,6 +69,7 @@ func (c *Call) Confirm(ctx context.Context, question string, plan func(*terminal
 		return nil
 	}
 	plan(c.Notes())
+	c.nameCluster()
 	if !c.InIsTerminal {
 		return Errorf(Usage, "nothing has changed, because there is no terminal to ask").Try("Add --yes to carry out this plan.")
 	}
@@ -82,7 +92,16 @@ func (c *Call) Print(value any, forPeople func() error) error {
 func (c *Call) Run(run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		defer c.Close()
-		if err := run(cmd.Context(), args); err != nil {
+		c.command = cmd
+		if c.Yes { // nobody sees a plan, and the command line may not show the cluster
+			if _, err := c.Seeds(); err != nil {
+				return c.Explain(err)
+			}
+			if c.profile() != "" {
+				c.nameCluster()
+			}
+		}
+		if err := c.runWatched(cmd.Context(), func(ctx context.Context) error { return run(ctx, args) }); err != nil {
 			return c.addCause(cmd.Context(), c.Explain(err))
 		}
 		return nil

@@ -42,8 +42,10 @@ func (c *Call) Seeds() ([]string, error) {
 	if c.ConfigFile != "" { // a flag comes before a variable
 		first, second = second, first
 	}
-	var seeds []string
-	given := cmp.Or(c.Brokers, first, second, defaultBroker)
+	return parseSeeds(cmp.Or(c.Brokers, first, second, defaultBroker))
+}
+
+func parseSeeds(given string) (seeds []string, _ error) {
 	for _, entry := range strings.FieldsFunc(given, func(r rune) bool { return r == ',' || r == ' ' }) {
 		address := entry
 		if _, rest, ok := strings.Cut(entry, "://"); ok {
@@ -76,7 +78,7 @@ func (c *Call) Client(more ...kgo.Opt) (*kgo.Client, error) {
 	}
 	options := []kgo.Opt{
 		kgo.SeedBrokers(seeds...), kgo.ClientID(cmp.Or(strings.TrimSpace(c.config.Properties["client.id"]), "blumfeld")), kgo.DisableClientMetrics(),
-		kgo.RetryTimeout(timeout), kgo.RequestTimeoutOverhead(timeout),
+		kgo.RetryTimeout(timeout), kgo.RequestTimeoutOverhead(timeout), kgo.WithHooks(&c.contact),
 		kgo.MetadataMinAge(100 * time.Millisecond), // with the default, a command would pause for 5 s after a new leader or topic
 		kgo.Dialer(func(ctx context.Context, _, address string) (net.Conn, error) { return c.Open(ctx, address) }),
 	}
@@ -103,6 +105,7 @@ func (c *Call) Open(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, &dialError{address, err}
 	}
+	c.contact.connected.Store(true)
 	if config.TLS == nil {
 		return conn, nil
 	}

@@ -47,6 +47,7 @@ func First(complete cobra.CompletionFunc) cobra.CompletionFunc {
 // Complete completes one of the names that `list` finds in the cluster.
 func (c *Call) Complete(cmd *cobra.Command, args []string, prefix string, list func(context.Context, *kadm.Client) []string) ([]string, cobra.ShellCompDirective) {
 	defer c.Close()
+	c.command = cmd
 	client, err := c.Client()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp

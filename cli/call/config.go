@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 
 	"blumfeld/broker/config"
 	"blumfeld/broker/config/provider"
+	"blumfeld/cli/internal/clientfile"
 	"blumfeld/security/jaas"
 	"blumfeld/security/login"
 )
@@ -21,13 +21,15 @@ import (
 // ConfigVariable is the environment variable that replaces the flag --command-config.
 const ConfigVariable = "BLUMFELD_COMMAND_CONFIG"
 
-// Config is the configuration of a Kafka client, from --command-config.
+// Config is the configuration of a Kafka client, from --command-config or a profile.
 type Config struct {
 	Properties config.Properties // all of them, with their secrets
 	TLS        *tls.Config       // nil: no TLS
 	Login      *login.Config     // nil: no SASL
 
 	mechanism kgosasl.Mechanism // of Login
+	file      string
+	profile   string // the name, if the file is a profile
 }
 
 // IsForConnections reports whether Config takes care of a key of a client.
@@ -41,8 +43,14 @@ func (c *Call) Config() (*Config, error) {
 	if c.config != nil {
 		return c.config, nil
 	}
-	file := cmp.Or(c.ConfigFile, c.Getenv(ConfigVariable))
-	p, err := readProperties(file)
+	file, profile, err := c.chooseFile()
+	if err != nil {
+		return nil, err
+	}
+	p, err := clientfile.Read(file)
+	if profile != "" {
+		delete(p, "basic.auth.user.info") // it would go to any --registry
+	}
 	if err == nil {
 		maps.Copy(p, c.Overrides)
 		p, err = provider.ResolveAll(p, c.Env)
@@ -54,28 +62,21 @@ func (c *Call) Config() (*Config, error) {
 		return nil, Errorf(Usage, "%s: %w", strings.TrimSpace("the client configuration "+file), err).
 			Try("It needs the keys of Kafka's Java client, such as security.protocol, ssl.truststore.location and sasl.jaas.config.")
 	}
+	c.config.file, c.config.profile = file, profile
 	return c.config, nil
 }
 
 // HTTPS returns the TLS settings for a server that is no broker. The keys ssl.* apply to it also if the brokers have no TLS.
 func (c *Config) HTTPS() (*tls.Config, error) {
-	settings, err := newTLS(withPrefix(c.Properties, "ssl."))
+	p := withPrefix(c.Properties, "ssl.")
+	if c.profile != "" { // its key is only for its brokers
+		p = withPrefix(p, "ssl.truststore.")
+	}
+	settings, err := newTLS(p)
 	if err != nil {
 		return nil, Errorf(Usage, "the client configuration: %w", err)
 	}
 	return settings, nil
-}
-
-func readProperties(file string) (config.Properties, error) {
-	if file == "" {
-		return config.Properties{}, nil
-	}
-	in, err := os.Open(file)
-	if err != nil {
-		return nil, errors.Unwrap(err) // without the path
-	}
-	defer in.Close()
-	return config.ReadProperties(in)
 }
 
 func newConfig(p config.Properties, java jaas.Java) (c *Config, err error) {

@@ -22,7 +22,7 @@ const (
 	Usage Code = 2
 	// A broker that the command needs does not answer.
 	Unreachable Code = 3
-	// The topic, partition, group, schema, user, ACL or quota does not exist.
+	// The topic, partition, group, schema, user, ACL, quota or profile does not exist.
 	NotFound Code = 4
 	// `cluster status` has found a problem.
 	Unwell Code = 5
@@ -71,7 +71,7 @@ func (c *Call) Explain(err error) *Error {
 	case IsDenied(err):
 		e.Code, e.Remedy = Denied, remedyForDenial(err)
 	case errors.Is(err, kerr.SecurityDisabled):
-		e.Remedy = "The cluster allows everything. To use ACLs, start its nodes with authorizer.class.name, or a single broker with --secure."
+		e.Remedy = "The cluster allows everything. To use ACLs, start its nodes with --secure, or with authorizer.class.name."
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		e.Code, e.Remedy = NotFound, "See blumfeld topic list."
 	case errors.Is(err, kerr.GroupIDNotFound):
@@ -93,6 +93,9 @@ func (c *Call) explainDial(dial *dialError) *Error {
 	if seeds, _ := c.Seeds(); !slices.Contains(seeds, dial.address) {
 		return e.Try("The cluster has announced this address. See blumfeld cluster status, and the broker's advertised.listeners.")
 	}
+	if c.profile() != "" {
+		return e.Try("Check that this cluster runs, or choose another one with blumfeld profile use.")
+	}
 	return e.Try("Start a broker with blumfeld, or name a running one with -b HOST:PORT or %s.", BrokersVariable)
 }
 
@@ -101,6 +104,9 @@ func (c *Call) Report(e *Error) int {
 	c.Notef("blumfeld: %s\n", strings.ReplaceAll(e.Error(), "\n", "; "))
 	if e.Remedy != "" {
 		c.Notef("%s\n", e.Remedy)
+	}
+	if c.profile() != "" && (e.Code == Unreachable || e.Code == Denied) {
+		c.Notef("The profile %s is in use, in place of --command-config: %s\n", c.profile(), c.config.file)
 	}
 	return int(e.Code)
 }

@@ -1,0 +1,119 @@
+package call
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// probeTime bounds the search for a mismatch. Only a silent port takes so long.
+const probeTime = 2 * time.Second
+
+const giveClientFile = "Give --command-config a client file with this security.protocol, or use a profile: see blumfeld profile add --help. " +
+	"A broker with --secure prints the path of its file."
+
+// findMismatch returns why no seed can serve this command, or nil without proof. A port that is silent or only hangs up proves nothing:
+// it can be a broker that starts, or the proxy before it.
+func (c *Call) findMismatch(ctx context.Context) (first *Error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTime)
+	defer cancel()
+	seeds, _ := c.Seeds()
+	for _, address := range seeds {
+		mismatch, down := c.probe(ctx, address)
+		if mismatch == nil && !down {
+			return nil
+		}
+		first = cmp.Or(first, mismatch)
+	}
+	return first
+}
+
+// probe sends no password.
+func (c *Call) probe(ctx context.Context, address string) (mismatch *Error, down bool) {
+	conn, err := c.Open(ctx, address)
+	if _, ok := errors.AsType[*dialError](err); ok {
+		return nil, ctx.Err() == nil
+	}
+	if err == nil {
+		defer conn.Close()
+		err = ask(ctx, conn, new(kmsg.ApiVersionsRequest), new(kmsg.ApiVersionsResponse))
+	}
+	switch {
+	case IsDenied(err):
+		return c.Explain(err), false
+	case errors.Is(err, errNoKafka):
+		return Errorf(Failed, "%s %w", address, err).Try("Check the port. That of a broker is often 9092."), false
+	case err != nil:
+		return c.probeTLS(ctx, address), false
+	case c.config.Login != nil:
+		return nil, false
+	}
+	var login kmsg.SASLHandshakeResponse
+	if ask(ctx, conn, &kmsg.SASLHandshakeRequest{Version: 1}, &login) == nil && login.ErrorCode == kerr.UnsupportedSaslMechanism.Code {
+		slices.Sort(login.SupportedMechanisms)
+		return Errorf(Unreachable, "%s needs a login with %.200s, but this command has none", address, strings.Join(login.SupportedMechanisms, " or ")).
+			Try(giveClientFile), false
+	}
+	return nil, false
+}
+
+// probeTLS tries TLS if the command has none, and the reverse.
+func (c *Call) probeTLS(ctx context.Context, address string) *Error {
+	conn, err := c.Dial(ctx, "tcp", address)
+	if err != nil {
+		return nil
+	}
+	defer conn.Close()
+	if c.config.TLS != nil {
+		if ask(ctx, conn, new(kmsg.ApiVersionsRequest), new(kmsg.ApiVersionsResponse)) != nil {
+			return nil
+		}
+		return Errorf(Unreachable, "%s has no TLS, but this command uses it", address).
+			Try("Check the port, and security.protocol in the file of --command-config.")
+	}
+	host, _, _ := net.SplitHostPort(address)
+	err = tls.Client(conn, &tls.Config{ServerName: host, RootCAs: x509.NewCertPool()}).HandshakeContext(ctx)
+	if _, hasCertificate := errors.AsType[*tls.CertificateVerificationError](err); !hasCertificate {
+		return nil
+	}
+	return Errorf(Unreachable, "%s needs TLS, but this command does not use it", address).Try(giveClientFile)
+}
+
+var errNoKafka = errors.New("is no Kafka broker")
+
+// ask sends a request of a version without tags, and reads its small response.
+func ask(ctx context.Context, conn net.Conn, in kmsg.Request, out kmsg.Response) error {
+	const correlationID, maxSize, tlsAlert = 1, 64 << 10, 21
+	defer context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })()
+	if _, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("blumfeld")).AppendRequest(nil, in, correlationID)); err != nil {
+		return err
+	}
+	head := make([]byte, 8)
+	if _, err := io.ReadFull(conn, head); err != nil {
+		return err
+	}
+	size := binary.BigEndian.Uint32(head)
+	switch {
+	case head[0] == tlsAlert:
+		return errors.New("an alert of TLS")
+	case size < 4 || size > maxSize || binary.BigEndian.Uint32(head[4:]) != correlationID:
+		return fmt.Errorf("%w: its answer begins with %q", errNoKafka, head)
+	}
+	body := make([]byte, size-4)
+	if _, err := io.ReadFull(conn, body); err != nil {
+		return err
+	}
+	return out.ReadFrom(body)
+}

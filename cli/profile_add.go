@@ -1,0 +1,144 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"blumfeld/broker/config"
+	"blumfeld/cli/call"
+	"blumfeld/cli/internal/clientfile"
+)
+
+// newProfile has the flags of `profile add`.
+type newProfile struct {
+	profiles
+	flags                              *pflag.FlagSet
+	brokers, file, user, mechanism, ca string
+	tls, replace                       bool
+}
+
+func (p profiles) add() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "add NAME", Aliases: []string{"create"}, Short: "Add a profile, from flags or from a client file", ValidArgsFunction: cobra.NoFileCompletions,
+		Long: "Add a profile, from flags or from a client file. With --user, a terminal asks for the password. A script gives it as the first line\n" +
+			"of standard input.",
+		Example: `  blumfeld profile add test -b test.example:9092
+  blumfeld profile add prod -b one.example:9092,two.example:9092 --user alice --ca ca.pem
+  blumfeld profile add admin --command-config client.properties`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) != 1 {
+				return errors.New("give one name; the brokers follow -b, and the password never goes on the command line")
+			}
+			_, err := p.store.Path(args[0])
+			return err
+		},
+	}
+	n := &newProfile{profiles: p, flags: cmd.Flags()}
+	n.flags.StringVarP(&n.brokers, "brokers", "b", "", "`HOST:PORT` of a broker, or several with commas")
+	n.flags.StringVar(&n.file, "command-config", "", "copy the brokers, TLS and the login from this properties `FILE`; the other flags override it")
+	n.flags.StringVar(&n.user, "user", "", "log in with this `NAME` and a password")
+	n.flags.StringVar(&n.mechanism, "mechanism", "", "`NAME` of the mechanism for --user: SCRAM-SHA-256, PLAIN, or by default SCRAM-SHA-512")
+	n.flags.StringVar(&n.ca, "ca", "", "trust the certificates in this PEM `FILE`, instead of the system's")
+	n.flags.BoolVar(&n.tls, "tls", false, "use TLS; --user and --ca turn it on, unless you write --tls=false")
+	n.flags.BoolVar(&n.replace, "replace", false, "replace a profile with this name")
+	cmd.RunE = p.Run(func(ctx context.Context, args []string) error { return n.save(ctx, args[0]) })
+	return cmd
+}
+
+func (n *newProfile) save(ctx context.Context, name string) error {
+	path, err := n.store.Find(name)
+	if err == nil && !n.replace {
+		return call.Errorf(call.Failed, "the profile %s exists", name).Try("Add --replace, or choose another name.")
+	}
+	p, err := n.gather()
+	if err != nil {
+		return call.Errorf(call.Usage, "%w", err)
+	}
+	if n.user != "" {
+		password, err := n.AskSecret(ctx, "Password of "+n.user+":")
+		if err != nil {
+			return fmt.Errorf("the password: %w", err)
+		}
+		if password == "" {
+			return call.Errorf(call.Usage, "the password is empty").Try("A script gives it as the first line of standard input.")
+		}
+		if err := clientfile.SetLogin(p, n.mechanism, n.user, password); err != nil {
+			return call.Errorf(call.Usage, "%w", err)
+		}
+	}
+	// The trial reads the profile as a command will. The two variables can belong to another cluster.
+	trial := call.Call{Overrides: p, Env: append([]string{call.BrokersVariable + "=", call.ConfigVariable + "="}, n.Env...)}
+	seeds, err := trial.Seeds()
+	if err != nil {
+		return err
+	}
+	p["bootstrap.servers"] = strings.Join(seeds, ",")
+	if err := n.store.Save(name, p); err != nil {
+		return fmt.Errorf("cannot save the profile: %w", err)
+	}
+	n.Printf("Saved the profile %s in %s.\n", name, path)
+	n.Notef("Give a command --profile %s, or choose it for all: blumfeld profile use %[1]s\n", name)
+	return nil
+}
+
+// gather returns all properties but the login of --user.
+func (n *newProfile) gather() (config.Properties, error) {
+	if err := n.checkFlags(); err != nil {
+		return nil, err
+	}
+	p, err := clientfile.Read(n.file)
+	if err != nil {
+		return nil, fmt.Errorf("--command-config %s: %w", n.file, err)
+	}
+	maps.DeleteFunc(p, func(key, _ string) bool { return !call.IsForConnections(key) && key != "client.id" })
+	if p["bootstrap.servers"] = cmp.Or(n.brokers, p["bootstrap.servers"]); p["bootstrap.servers"] == "" {
+		return nil, errors.New("a profile needs its brokers: add -b HOST:PORT")
+	}
+	for _, key := range []string{"ssl.keystore.location", "ssl.truststore.location"} {
+		if path := strings.TrimSpace(p[key]); path != "" && !strings.Contains(path, "${") {
+			if p[key], err = filepath.Abs(path); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if err := clientfile.CopyTrust(p, config.Properties{"ssl.truststore.location": n.ca}); err != nil {
+		return nil, fmt.Errorf("--ca %s: %w", n.ca, err)
+	}
+	transport, hasLogin := strings.CutPrefix(strings.ToUpper(strings.TrimSpace(p["security.protocol"])), "SASL_")
+	switch {
+	case n.flags.Changed("tls") && !n.tls:
+		transport = "PLAINTEXT"
+	case n.tls || n.ca != "" || n.user != "":
+		transport = "SSL"
+	}
+	if p["security.protocol"] = cmp.Or(transport, "PLAINTEXT"); hasLogin || n.user != "" {
+		p["security.protocol"] = "SASL_" + transport
+	}
+	return p, nil
+}
+
+func (n *newProfile) checkFlags() (err error) {
+	n.flags.Visit(func(f *pflag.Flag) {
+		if f.Value.String() == "" { // an unset variable of a script
+			err = fmt.Errorf("--%s is empty", f.Name)
+		}
+	})
+	switch n.mechanism = strings.ToUpper(cmp.Or(n.mechanism, "SCRAM-SHA-512")); {
+	case n.flags.Changed("mechanism") && n.user == "":
+		return errors.New("--mechanism needs --user")
+	case !slices.Contains([]string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}, n.mechanism):
+		return errors.New("--mechanism must be SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN; OAuth needs --command-config")
+	case n.ca != "" && n.flags.Changed("tls") && !n.tls:
+		return errors.New("--ca needs TLS")
+	}
+	return err
+}
