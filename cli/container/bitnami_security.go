@@ -110,6 +110,11 @@ func (s *Setup) readBitnamiSASL(v config.Values, ls config.Listeners) error {
 	if config.ControllerListenerPlaintext.Of(v) == config.PlaintextUse {
 		ofControllers = config.NodeListener{}
 	}
+	// A single node dials nobody, but a listener with PLAIN cannot be without users.
+	if !v.ListsControllers() && len(ls.Controller) > 0 && config.SASLMechanismControllerProtocol.Of(v) == sasl.Plain &&
+		s.Properties[config.ListenerPrefix(ls.Controller[0].Name)+config.SASLEnabledMechanisms.Name()] == "" {
+		ofControllers = config.NodeListener{Listener: ls.Controller[0], Mechanism: sasl.Plain}
+	}
 	scram := map[string]passwords{sasl.ScramSHA256: {}, sasl.ScramSHA512: {}}
 	for i, l := range slices.Concat(ls.Bound, ls.Controller) {
 		if !l.HasSASL() {
@@ -159,7 +164,7 @@ func (s *Setup) bitnamiLogin(nameVariable, passwordVariable, defaultName string,
 	_, isSCRAM := sasl.HashOf(dialed.Mechanism)
 	other := s.LoginFile + jaas.JavaOf(s.machine.get)[jaas.FileProperty] + s.Properties[config.JAASKey(l.Name, dialed.Mechanism)]
 	if err == nil && len(own) == 0 && other == "" && l.Name == dialed.Name && (isSCRAM || dialed.Mechanism == sasl.Plain) {
-		err = fmt.Errorf("the nodes log in at the listener %s: set %s and %s; there is no default password", l.Name, nameVariable, passwordVariable)
+		err = fmt.Errorf("the listener %s needs a login for nodes: set %s and %s; there is no default password", l.Name, nameVariable, passwordVariable)
 	}
 	return own, err
 }

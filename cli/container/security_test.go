@@ -84,10 +84,11 @@ func TestBitnamiWithoutLoginsOfNodes(t *testing.T) {
 		cluster = single + ";KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=1@a:2,2@b:2"
 	)
 	runCases(t, map[string]startCase{
-		"single node": {variables: single},
-		"controllers": {variables: cluster + ";KAFKA_INTER_BROKER_PASSWORD=p", err: "set KAFKA_CONTROLLER_USER and KAFKA_CONTROLLER_PASSWORD"},
-		"brokers":     {variables: cluster + ";KAFKA_CONTROLLER_PASSWORD=p", err: "set KAFKA_INTER_BROKER_USER and KAFKA_INTER_BROKER_PASSWORD"},
-		"own line":    {variables: cluster + ";KAFKA_CONTROLLER_PASSWORD=p;KAFKA_CFG_LISTENER_NAME_IN_PLAIN_SASL_JAAS_CONFIG=line"},
-		"login file":  {variables: cluster + ";KAFKA_OPTS=-Djava.security.auth.login.config=/a"},
+		"single node":       {variables: single + ";KAFKA_CONTROLLER_PASSWORD=p"},
+		"single controller": {variables: single, err: "set KAFKA_CONTROLLER_USER and KAFKA_CONTROLLER_PASSWORD"},
+		"controllers":       {variables: cluster + ";KAFKA_INTER_BROKER_PASSWORD=p", err: "set KAFKA_CONTROLLER_USER and KAFKA_CONTROLLER_PASSWORD"},
+		"brokers":           {variables: cluster + ";KAFKA_CONTROLLER_PASSWORD=p", err: "set KAFKA_INTER_BROKER_USER and KAFKA_INTER_BROKER_PASSWORD"},
+		"own line":          {variables: cluster + ";KAFKA_CONTROLLER_PASSWORD=p;KAFKA_CFG_LISTENER_NAME_IN_PLAIN_SASL_JAAS_CONFIG=line"},
+		"login file":        {variables: cluster + ";KAFKA_OPTS=-Djava.security.auth.login.config=/a"},
 	})
 }
