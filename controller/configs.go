@@ -47,6 +47,8 @@ type ConfigChange struct {
 	// kind ConfigSet. Kafka's request AlterConfigs works like this. Kafka's request IncrementalAlterConfigs changes only the
 	// named keys.
 	Replace bool
+	// Permit can refuse the change after a look at the whole configuration before and after it. It can be nil, and can be called several times.
+	Permit func(before, after map[string]string) error
 }
 
 // maxConfigValue is the largest length of a value, in bytes. It is the limit of Kafka's metadata records.
@@ -86,6 +88,9 @@ func (c *Controller) planConfigs(img *metadata.Image, ch ConfigChange) (*change,
 	}
 	current, revision := img.Configs(ch.Resource)
 	configs, err := c.applyConfigOps(current, ch)
+	if err == nil && ch.Permit != nil {
+		err = ch.Permit(current, configs)
+	}
 	if err != nil {
 		return nil, err
 	}

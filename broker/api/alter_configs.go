@@ -60,6 +60,7 @@ func decideAlterations(ctx context.Context, d *Deps, r *Request, changes []alter
 	}
 	var forController []controller.ConfigChange
 	var at []int
+	rights := newConfigRights(d, &r.Access)
 	for i, c := range changes {
 		errs[i] = r.Check(acl.AlterConfigs, configResource(kmsg.ConfigResourceType(c.Resource.Type), c.Resource.Name))
 		switch {
@@ -69,6 +70,7 @@ func decideAlterations(ctx context.Context, d *Deps, r *Request, changes []alter
 		case c.Resource.Type == resourceBrokerLogger && c.loggers:
 			errs[i] = alterLoggers(d, c.ConfigChange, validateOnly)
 		default:
+			c.Permit = func(before, after map[string]string) error { return rights.check(c.Resource, before, after) }
 			forController, at = append(forController, c.ConfigChange), append(at, i)
 		}
 	}
