@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,7 +25,15 @@ func (c *Controller) CreateToken(ctx context.Context, t token.Token) (id string,
 	if len(value) > maxTokenBytes {
 		return "", refuse(kerr.InvalidRequest, "The principals of a token can have at most %d bytes.", maxTokenBytes)
 	}
+	requester := strings.TrimPrefix(t.Requester, "User:")
+	_, known := c.Image().Users().Get(requester)
 	err = c.updateTokens(ctx, func(img *metadata.Image) ([]store.Cond, []store.Op, error) {
+		var conds []store.Cond
+		if _, rev := img.Users().Get(requester); rev != 0 { // this broker may not have heard of a deletion yet
+			conds = append(conds, store.IfRevision(metadata.UserKey(requester), rev))
+		} else if known != 0 {
+			return nil, nil, refuseWithCode(kerr.DelegationTokenRequestNotAllowed)
+		}
 		count := 0
 		for _, other := range img.Tokens().All() {
 			if other.Requester == t.Requester {
@@ -35,7 +44,7 @@ func (c *Controller) CreateToken(ctx context.Context, t token.Token) (id string,
 			return nil, nil, refuse(kerr.PolicyViolation, "A user can request at most %d tokens.", maxTokensOfRequester)
 		}
 		id = metadata.FormatID(c.newID(img))
-		return []store.Cond{store.IfAbsent(metadata.TokenKey(id))}, []store.Op{store.Put(metadata.TokenKey(id), value)}, nil
+		return append(conds, store.IfAbsent(metadata.TokenKey(id))), []store.Op{store.Put(metadata.TokenKey(id), value)}, nil
 	})
 	return id, err
 }
@@ -67,6 +76,30 @@ func (c *Controller) updateTokens(ctx context.Context, decide func(*metadata.Ima
 	})
 	if err == nil {
 		_, err = c.WaitRevision(ctx, rev)
+	}
+	return err
+}
+
+// tokenDeletions returns the deletions of a user's tokens, as many as fit well into a transaction. The requester of a token knows its HMAC too.
+//
+// Deviation: in Kafka, tokens outlive their users.
+func tokenDeletions(img *metadata.Image, user string) (ops []store.Op) {
+	principal := "User:" + user
+	for id, t := range img.Tokens().All() {
+		if (t.Owner == principal || t.Requester == principal) && len(ops) < store.MaxTxnOps/2 {
+			ops = append(ops, store.Delete(metadata.TokenKey(id)))
+		}
+	}
+	return ops
+}
+
+// deleteRemainingTokens follows the deletion of a user at revision rev. It finds the tokens that did not fit, or were made at that moment.
+func (c *Controller) deleteRemainingTokens(ctx context.Context, user string, rev int64) error {
+	_, err := c.WaitRevision(ctx, rev)
+	for err == nil && len(tokenDeletions(c.Image(), user)) > 0 {
+		err = c.updateTokens(ctx, func(img *metadata.Image) ([]store.Cond, []store.Op, error) {
+			return nil, tokenDeletions(img, user), nil
+		})
 	}
 	return err
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // AlterUsers changes the credentials of some users, and returns an error or nil for each. `alter` gets a copy of the credentials of user i, and
-// can be called several times. A user without credentials does not exist.
+// can be called several times. A user without credentials does not exist, and its delegation tokens end with it.
 func (c *Controller) AlterUsers(ctx context.Context, names []string, alter func(i int, u metadata.User) error) (errs []error, rev int64) {
 	if len(names) == 0 {
 		return nil, 0
@@ -19,6 +19,7 @@ func (c *Controller) AlterUsers(ctx context.Context, names []string, alter func(
 		return slices.Repeat([]error{err}, len(names)), 0
 	}
 	errs = make([]error, len(names))
+	deleted := make([]bool, len(names))
 	rev = c.updateForClient(ctx, len(names), func(img *metadata.Image, i int) *change {
 		old, rev := img.Users().Get(names[i])
 		u, key := make(metadata.User), metadata.UserKey(names[i])
@@ -29,11 +30,16 @@ func (c *Controller) AlterUsers(ctx context.Context, names []string, alter func(
 		if errs[i] != nil {
 			return nil
 		}
-		op := store.Put(key, metadata.EncodeUser(u))
-		if len(u) == 0 {
-			op = store.Delete(key)
+		ops := []store.Op{store.Put(key, metadata.EncodeUser(u))}
+		if deleted[i] = len(u) == 0; deleted[i] {
+			ops = append(tokenDeletions(img, names[i]), store.Delete(key))
 		}
-		return &change{conds: []store.Cond{store.IfRevision(key, rev)}, ops: []store.Op{op}}
+		return &change{conds: []store.Cond{store.IfRevision(key, rev)}, ops: ops}
 	}, func(i int, err error) { errs[i] = err })
+	for i, name := range names {
+		if deleted[i] && errs[i] == nil {
+			errs[i] = c.deleteRemainingTokens(ctx, name, rev)
+		}
+	}
 	return errs, rev
 }

@@ -45,7 +45,7 @@ func mechanism(o Options, listener, name string) (sasl.Mechanism, error) {
 		first, err := o.Values.FirstUsers()
 		users := &scramUsers{hash: hash, image: o.Image, first: first, tokens: o.Values.TokenRules()}
 		scram := sasl.Scram{Hash: hash, Find: users.find}
-		return sasl.Mechanism{Begin: scram.Begin, CheckPassword: scram.CheckPassword}, err
+		return sasl.Mechanism{Begin: scram.Begin, CheckPassword: scram.CheckPassword, Revoked: users.revoked}, err
 	}
 	check, err := bearer(o, listener, module.Options)
 	return sasl.Mechanism{Begin: check.Begin, CheckBearer: check}, err

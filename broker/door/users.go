@@ -2,6 +2,7 @@ package door
 
 import (
 	"crypto/rand"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -47,6 +48,21 @@ func (s *scramUsers) find(name string, isToken bool, now time.Time) (sasl.Creden
 	return decoy, sasl.Login{}, false
 }
 
+// revoked is sasl.Mechanism.Revoked. A new password ends no session, so that clients can get it one by one.
+func (s *scramUsers) revoked(l sasl.Login, now time.Time) bool {
+	image := s.image()
+	if image == nil {
+		return false
+	}
+	if l.ByToken {
+		t, _ := image.Tokens().Get(l.TokenID)
+		return t.Expired(now.UnixMilli())
+	}
+	name := strings.TrimPrefix(l.Principal, "User:")
+	_, rev := image.Users().Get(name)
+	return rev == 0 && (s.first[name] == nil || image.WasFirstUser(name))
+}
+
 // findToken makes the credential of a delegation token. Nobody can guess an id, so the time for this tells nothing.
 func (s *scramUsers) findToken(image *metadata.Image, id string, decoy sasl.Credential, now time.Time) (sasl.Credential, sasl.Login, bool) {
 	t, rev := image.Tokens().Get(id)
@@ -54,7 +70,7 @@ func (s *scramUsers) findToken(image *metadata.Image, id string, decoy sasl.Cred
 		return decoy, sasl.Login{}, false
 	}
 	c, err := s.hash.FromPassword(s.tokens.Password(id), decoy.Salt, decoy.Iterations)
-	return c, sasl.Login{Principal: t.Owner, ByToken: true, Expires: time.UnixMilli(t.Expires)}, err == nil
+	return c, sasl.Login{Principal: t.Owner, ByToken: true, TokenID: id, Expires: time.UnixMilli(t.Expires)}, err == nil
 }
 
 func (s *scramUsers) decoysOf(image *metadata.Image) *decoys {

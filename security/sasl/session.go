@@ -24,6 +24,7 @@ const (
 type Login struct {
 	Principal string    // for example User:alice
 	ByToken   bool      // with a delegation token
+	TokenID   string    // of this token
 	Expires   time.Time // the end of the credential; zero if it has none
 }
 
@@ -37,6 +38,8 @@ type Mechanism struct {
 	// CheckPassword and CheckBearer are logins without an exchange, for HTTP. A mechanism has at most one of them.
 	CheckPassword func(name, password string, now time.Time) (Login, error)
 	CheckBearer   func(token string, now time.Time) (Login, error)
+	// Revoked reports whether the user or the token of a login is gone. Each request asks, so it must be cheap. It can be nil.
+	Revoked func(l Login, now time.Time) bool
 	// MaxSession is connections.max.reauth.ms; 0 means no limit.
 	MaxSession time.Duration
 }
@@ -86,7 +89,15 @@ func (s *Session) Check(now time.Time) error {
 	case !s.ends.IsZero() && now.After(s.ends):
 		return fmt.Errorf("the SASL session of %s has expired", s.login.Principal)
 	}
+	// Deviation: in Kafka a deleted user keeps its connections, and a super user could create itself again.
+	if revoked := s.Server[s.mechanism].Revoked; revoked != nil && revoked(*s.login, now) && !s.lasts() {
+		return fmt.Errorf("the SASL session of %s has ended with its user or token", s.login.Principal)
+	}
 	return nil
+}
+
+func (s *Session) lasts() bool {
+	return s.Lasts != nil && !s.login.ByToken && s.Lasts(s.login.Principal)
 }
 
 // Handshake begins a login. As in Kafka, a client can log in again only if its session has an end. The error is for the client.
@@ -131,7 +142,7 @@ func (s *Session) Authenticate(message []byte, now time.Time) (reply []byte, lif
 	if most := s.Server[s.mechanism].MaxSession; most > 0 && (s.ends.IsZero() || most < s.ends.Sub(now)) {
 		s.ends = now.Add(most)
 	}
-	if s.ends.IsZero() || s.Lasts != nil && !login.ByToken && s.Lasts(login.Principal) {
+	if s.ends.IsZero() || s.lasts() {
 		s.ends = time.Time{}
 		return reply, 0, nil
 	}
