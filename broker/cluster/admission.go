@@ -28,10 +28,12 @@ func checkNode(v config.Values, l config.Listener, image *metadata.Image, who ap
 		return errors.New("the client has no certificate")
 	case who.ByToken:
 		return errors.New("the client has logged in with a delegation token")
-	case slices.Contains(superUsers, who.Principal):
-		return nil
 	case !authorizer && len(superUsers) == 0 && !l.HasSASL() && hasTrustStore(v, l):
 		return nil // each node can have a certificate of its own, and only the trust store says which
+	case who.Principal == "User:":
+		return errors.New("the client's principal is empty, as that of each certificate without a subject: if it is a node, give its certificate a common name (CN)")
+	case slices.Contains(superUsers, who.Principal):
+		return nil
 	case authorizer && image != nil && mayAct(acl.Policy{}, image, acl.Client{Principal: who.Principal, Host: host}):
 		return nil // by an ACL: allow.everyone.if.no.acl.found must not open the place where the ACLs are
 	}

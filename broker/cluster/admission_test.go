@@ -28,6 +28,7 @@ func TestWhoIsANode(t *testing.T) {
 		"a certificate of a public authority": {"SSL", "ssl.client.auth=required", other, false},
 		"a certificate that is not listed":    {"SSL", mutual + "super.users=User:node", other, false},
 		"a certificate and an authorizer":     {"SSL", mutual + authorizer, other, false},
+		"an empty subject":                    {"SSL", mutual + authorizer + "super.users=User:", api.Identity{Principal: "User:"}, false},
 		"no certificate":                      {"SSL", mutual + "super.users=" + acl.Anonymous, anonymous, false},
 		"only encryption":                     {"SSL", "", anonymous, true},
 	} {

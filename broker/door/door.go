@@ -29,6 +29,8 @@ type Door struct {
 	reissue      func(stored *x509.Certificate, local net.Addr) *tls.Certificate // can be nil
 	rules        certs.Rules
 	sasl         sasl.Server // nil without SASL
+	// unnamed is this node's certificate if clients can have its principal too. Then it replaces isNode.
+	unnamed *x509.Certificate
 	// isNode reports whether a principal is the one with which this node itself connects to this listener of other nodes.
 	isNode       func(principal string) bool
 	maxFrame     int32 // before the login
@@ -83,7 +85,7 @@ func (d *Door) Admit(ctx context.Context, nc net.Conn, versions func(*api.Reques
 	if e.Conn == g {
 		e.Conn = nc
 	}
-	e.Identity.Node = e.Identity.Principal != acl.Anonymous && !e.Identity.ByToken && d.isNode(e.Identity.Principal)
+	e.Identity.Node = d.fromNode(e)
 	return e, nil
 }
 

@@ -2,9 +2,13 @@ package door
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
+	"slices"
 
 	"blumfeld/broker/config"
+	"blumfeld/security/acl"
 )
 
 // knowNodes tells the door of a listener between nodes under which principal this node enters the same listener of other nodes.
@@ -16,10 +20,60 @@ func (d *Door) knowNodes(o Options) error {
 			if err != nil {
 				return fmt.Errorf("this node cannot log in at other nodes with %s=%s: %w", l.MechanismKey, l.Mechanism, err)
 			}
-			d.isNode = func(principal string) bool { return principal != "" && principal == own }
+			d.isNode = func(principal string) bool { return principal != nameless && principal != "" && principal == own }
+			if !l.HasSASL() {
+				d.knowCertificate(o, l, own)
+			}
 		}
 	}
 	return nil
+}
+
+// nameless is the principal of each certificate with an empty subject.
+const nameless = "User:"
+
+// knowCertificate notes the node's certificate if its principal does not tell nodes from clients.
+func (d *Door) knowCertificate(o Options, l config.NodeListener, principal string) {
+	own := d.certificates.Leaves()[0]
+	if principal != nameless && own.Subject.CommonName != "" {
+		return
+	}
+	d.unnamed = own
+	if o.Values.ListsControllers() && o.Values.ClientAuth(l.Listener) != tls.NoClientCert {
+		o.Logger.Warn("clients can have the principal of this node, so it knows other nodes only if their certificates have the same alternative names: "+
+			"give the certificates of nodes a common name (CN)", "listener", l.Name, "principal", principal)
+	}
+}
+
+// fromNode reports whether a client has proved the identity with which this node itself connects.
+func (d *Door) fromNode(e Entry) bool {
+	if e.Identity.Principal == acl.Anonymous || e.Identity.ByToken {
+		return false
+	}
+	if d.unnamed == nil {
+		return d.isNode(e.Identity.Principal)
+	}
+	shown := e.Conn.(*TLSConn).ConnectionState().VerifiedChains[0][0]
+	return sameHolder(shown, d.unnamed) || sameHolder(shown, d.certificates.Leaves()[0]) // a renewal can add names
+}
+
+// sameHolder reports whether two certificates have the same key, or the same subject and alternative names.
+func sameHolder(a, b *x509.Certificate) bool {
+	names := alternativeNames(a)
+	return slices.Equal(a.RawSubjectPublicKeyInfo, b.RawSubjectPublicKeyInfo) ||
+		len(names) > 0 && slices.Equal(names, alternativeNames(b)) && slices.Equal(a.RawSubject, b.RawSubject)
+}
+
+func alternativeNames(c *x509.Certificate) []string {
+	names := slices.Concat(c.DNSNames, c.EmailAddresses)
+	for _, ip := range c.IPAddresses {
+		names = append(names, ip.String())
+	}
+	for _, uri := range c.URIs {
+		names = append(names, uri.String())
+	}
+	slices.Sort(names)
+	return names
 }
 
 // ownPrincipal fetches a token if the login has OAuth, because only the issuer knows the principal.
