@@ -95,6 +95,7 @@ func (n *node) visitors(s *server.Server, schemas *registry.Service) func(contex
 			May:     func(op acl.Operation, r acl.Resource) bool { return s.Allows(request, op, r) },
 			Granted: func(op acl.Operation, r acl.Resource) bool { return s.Grants(request, op, r) },
 		}
+		v.LoginEnded = func() bool { return web.PrincipalOf(request) == "" }
 		if n.registryRoutes(schemas) != nil { // otherwise only the topic shows schemas to clients
 			v.SeesSubject = func(subject string) bool { return schemas.Shows(who, subject) }
 		}

@@ -14,6 +14,7 @@ import (
 	"blumfeld/admin/jsonl"
 	"blumfeld/broker/search"
 	"blumfeld/protocol/batch"
+	"blumfeld/security/acl"
 )
 
 // download sends whole records as JSON Lines, in the order of their partitions and offsets. Each record of a list adds its place to the form as a
@@ -84,9 +85,12 @@ func wantedOffsets(t *topic, places []string) (map[int32][]int64, error) {
 }
 
 // writeLines writes the records with these sorted offsets. It leaves out those that were deleted.
-func (c *client) writeLines(ctx context.Context, out *bufio.Writer, p *partition, wanted []int64) error {
+func (v *visit) writeLines(ctx context.Context, out *bufio.Writer, p *partition, wanted []int64) error {
 	for len(wanted) > 0 {
-		rest, err := remotePartition{&reader{client: c, partition: p}}.Read(ctx, wanted[0])
+		if err := v.need(acl.Read, acl.Topic(p.Topic)); err != nil { // the open connections outlive the login
+			return err
+		}
+		rest, err := remotePartition{&reader{client: v.client, partition: p}}.Read(ctx, wanted[0])
 		if err != nil {
 			return err
 		}
@@ -98,7 +102,7 @@ func (c *client) writeLines(ctx context.Context, out *bufio.Writer, p *partition
 				return out.Flush() // the partition has no record from this offset on
 			}
 			if err == nil {
-				wanted, err = c.writeBatch(out, p, b, wanted)
+				wanted, err = v.writeBatch(out, p, b, wanted)
 			}
 			if err != nil {
 				return err

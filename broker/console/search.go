@@ -253,6 +253,9 @@ type change struct {
 
 // show sends the new results and the progress to the browser.
 func (s *searchRun) show(ctx context.Context) error {
+	if err := s.need(acl.Read, acl.Topic(s.topic.Name)); err != nil { // a search can take long
+		return err
+	}
 	s.sent = time.Now()
 	s.decode(ctx, s.found)
 	changes := s.place()

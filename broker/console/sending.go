@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+
+	"blumfeld/security/acl"
 )
 
 const (
@@ -90,7 +92,7 @@ func (s *sending) copy(ctx, stopped context.Context, v *visit, p *sendingState) 
 		for copier.next < s.To[from.ID] && err == nil {
 			if stopped.Err() != nil {
 				err = problem{http.StatusConflict, "You have stopped it."}
-			} else {
+			} else if err = v.need(acl.Read, acl.Topic(s.Source)); err == nil { // the open connections outlive the login
 				err = copier.step(ctx, from, s.To[from.ID])
 			}
 			p.Next, p.Sent, p.Beyond = copier.next, copier.sent, copier.beyond

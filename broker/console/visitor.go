@@ -15,6 +15,8 @@ type Visitor struct {
 	Principal, Host string
 	// May reports whether the visitor has a right at this moment. Granted also writes a refusal to the log.
 	May, Granted func(acl.Operation, acl.Resource) bool
+	// LoginEnded reports whether the visitor has lost all rights, because its login no longer holds. It can be nil.
+	LoginEnded func() bool
 	// SeesSubject reports whether the schema registry shows a subject to the visitor. It can be nil. Read on the registry's topic shows all.
 	SeesSubject func(subject string) bool
 	// DialOther opens a connection to another broker, with the visitor's rights. It is nil if brokers do not tell visitors apart.
@@ -58,7 +60,7 @@ func tracing(v *visit) error { return v.need(acl.Alter, acl.Cluster()) }
 
 // draining is the rule for the drain of a broker. The check for room needs the last two rights.
 func draining(v *visit) error {
-	for _, op := range []acl.Operation{acl.AlterConfigs, acl.DescribeConfigs, acl.Describe} {
+	for _, op := range []acl.Operation{acl.Alter, acl.AlterConfigs, acl.DescribeConfigs, acl.Describe} {
 		if err := v.need(op, acl.Cluster()); err != nil {
 			return err
 		}
@@ -70,6 +72,9 @@ func draining(v *visit) error {
 func (v *visit) need(op acl.Operation, r acl.Resource) error {
 	if v.Granted(op, r) {
 		return nil
+	}
+	if v.LoginEnded != nil && v.LoginEnded() {
+		return problem{http.StatusForbidden, "The login of " + v.Principal + " has ended. Log in again."}
 	}
 	return problem{http.StatusForbidden, v.lacks(op, r)}
 }

@@ -95,7 +95,7 @@ func (a *access) protect(h http.Handler) http.Handler {
 		if admitted := connectionOf(r.Context()).Admitted; admitted != nil {
 			admitted()
 		}
-		ctx := context.WithValue(r.Context(), principalKey{}, who.Principal)
+		ctx := context.WithValue(a.withStay(r, who), principalKey{}, who.Principal)
 		if !who.Expires.IsZero() { // a live page ends with its token
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, who.Expires.Sub(a.now()))

@@ -45,8 +45,12 @@ func connectionOf(request context.Context) Connection {
 
 type principalKey struct{}
 
-// PrincipalOf returns the visitor of the console or the metrics, for example User:alice. It returns "" for a request that was not admitted.
+// PrincipalOf returns the visitor of the console or the metrics, for example User:alice. It returns "" for a request that was not admitted,
+// and after the end of its login.
 func PrincipalOf(request context.Context) string {
+	if s, ok := request.Value(stayKey{}).(*stay); ok && s.ended() {
+		return ""
+	}
 	principal, _ := request.Value(principalKey{}).(string)
 	return principal
 }
