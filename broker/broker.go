@@ -53,6 +53,8 @@ type Config struct {
 	Reissue func(stored *x509.Certificate, hosts ...string) *tls.Certificate
 	// OtherBrokers gets their addresses for the listener of Started.Address: before Ready, and later at each change. It can be nil.
 	OtherBrokers func(addresses []string)
+	// Removed is called when a joined cluster has removed this node. It can be nil.
+	Removed func()
 	// PrepareStore gets the metadata store before the node reads it. It can be nil.
 	PrepareStore func(context.Context, store.Store) error
 	Join         JoinOptions
@@ -138,6 +140,9 @@ func (c Config) runNode(ctx context.Context, begun time.Time) error {
 	}
 	if p, ok := errors.AsType[*pause](context.Cause(running)); ok {
 		n.parts.push(func() { c.storePause(p) }) // first no more requests arrive
+	}
+	if c.Removed != nil && errors.Is(errors.Join(context.Cause(running), err), cluster.ErrRemoved) {
+		c.Removed()
 	}
 	switch {
 	case context.Cause(running) == errRemoved:

@@ -74,6 +74,7 @@ func (m *mover) drain(ctx context.Context, id int32) error {
 		if m.dryRun {
 			return printList(m.Call, moveRows(moves), "Nothing needs to move.", moveTable)
 		}
+		noteSecrets(ctx, m.Call, m.admin, id)
 		if err := m.confirm(ctx, fmt.Sprintf("Empty broker %d, and remove it?", id), moves, "--dry-run", nil); err != nil {
 			return err
 		}

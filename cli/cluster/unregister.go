@@ -31,6 +31,7 @@ func unregisterCommand(c *call.Call) *cobra.Command {
 			if n.State != admin.Down { // Kafka would accept it, and the broker would serve nobody until its restart
 				return call.Errorf(call.Failed, "broker %d is not down", id).Try("Stop it, and wait until blumfeld cluster status shows that.")
 			}
+			noteSecrets(ctx, c, a, id)
 			err = c.Confirm(ctx, fmt.Sprintf("Unregister broker %d?", id), func(t *terminal.Terminal) {
 				t.Printf("The cluster will no longer wait for broker %d, even if it has the only complete replica of a partition.\n", id)
 				if n.Replicas > 0 {

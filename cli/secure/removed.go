@@ -1,0 +1,27 @@
+package secure
+
+import (
+	"errors"
+	"os"
+)
+
+// removedFile stands in for the authority, so that CheckOpen still protects the data.
+const removedFile = authorityFile + ".removed"
+
+// giveUp is broker.Config.Removed. It deletes what would let the next owner of the disk act as admin or as a broker. ca.pem stays, because it is
+// no secret, and the files of clients can name it.
+func (s *Site) giveUp() {
+	s.stop() // no renewal brings a key back
+	var err error
+	for _, name := range []string{javaFile, rdkafkaFile, brokerFile, authorityFile} {
+		if name == authorityFile { // now even a full disk has room
+			err = errors.Join(err, s.write(removedFile, ""))
+		}
+		err = errors.Join(err, os.RemoveAll(s.path(name)))
+	}
+	if err = errors.Join(err, s.files.SyncDir(s.path(ownFolder)), s.files.SyncDir(s.path(clientFolder))); err != nil {
+		s.logger.Error("this removed node may still have the password of admin and the key that clients trust", "err", err)
+		return
+	}
+	s.logger.Warn("this removed node has deleted the password of admin and its keys for clients: use the folder client of another broker")
+}

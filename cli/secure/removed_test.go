@@ -1,0 +1,30 @@
+package secure
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"blumfeld/broker"
+	"blumfeld/broker/config"
+)
+
+func TestRemovedNodeKeepsNoSecret(t *testing.T) {
+	p := config.Properties{"log.dirs": t.TempDir()}
+	s := open(t, p)
+	s.Configure(broker.Config{}).Removed()
+	files, _ := filepath.Glob(s.path("*/*"))
+	for _, path := range files {
+		data, err := os.ReadFile(path)
+		if err != nil || strings.Contains(string(data), s.password) || strings.Contains(string(data), "PRIVATE KEY") {
+			t.Errorf("%s has a secret, or the error %v", path, err)
+		}
+	}
+	if !exists(s.CAFile()) {
+		t.Error("clients have lost ca.pem")
+	}
+	if CheckOpen(p) == nil {
+		t.Error("the data opens without --secure")
+	}
+}
