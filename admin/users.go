@@ -80,7 +80,7 @@ func (c *Client) SetUser(ctx context.Context, u User, password string, obsolete 
 	return nil
 }
 
-// DeleteUser deletes the credentials of a user. Its ACLs, quotas and connections stay.
+// DeleteUser deletes the credentials of a user. Its ACLs and quotas stay.
 func (c *Client) DeleteUser(ctx context.Context, u User) error {
 	return c.SetUser(ctx, User{Name: u.Name}, "", u.Credentials)
 }
