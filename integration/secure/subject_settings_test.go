@@ -16,12 +16,16 @@ func TestConsoleSubjectSettingsNeedRight(t *testing.T) {
 		cl := manualClient(s)
 		m, err := kadm.NewClient(cl).BrokerMetadata(t.Context())
 		s.Check(err)
-		_, err = kadm.NewClient(cl).CreateTopic(t.Context(), 1, 3, map[string]*string{"blumfeld.schema.registry.owner": &m.Cluster, "cleanup.policy": new("compact")}, "_schemas")
-		s.Check(err)
+		s.CreateTopicOn(cl, "_schemas", []int32{3})
 		s.Check(cl.ProduceSync(t.Context(), &kgo.Record{
 			Topic: "_schemas", Key: []byte(`{"keytype":"SCHEMA","subject":"orders-value","version":1}`),
 			Value: []byte(`{"subject":"orders-value","version":1,"id":1,"schema":"\"int\""}`),
 		}).FirstErr())
+		adopted, err := kadm.NewClient(cl).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{
+			{Name: "blumfeld.schema.registry.owner", Value: &m.Cluster}, {Name: "cleanup.policy", Value: new("compact")},
+		}, "_schemas")
+		s.Check(err)
+		s.Check(adopted[0].Err)
 		createOnAll(s.Cluster, cl, browserRights("User:alice", kadm.OpDescribe, kadm.OpAlterConfigs).Topics("orders"),
 			browserRights("User:bob", kadm.OpRead, kadm.OpWrite).Topics("orders"))
 		for i, level := range []string{"FULL", "FORWARD", "FULL_TRANSITIVE"} {
