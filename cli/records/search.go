@@ -181,7 +181,7 @@ func (s search) print(ctx context.Context, records []*kgo.Record) error {
 		if err != nil {
 			return err
 		}
-		table.Row(r.Partition, r.Offset, r.Timestamp.Format("2006-01-02T15:04:05"), cmp.Or(string(key), string(r.Key)), cmp.Or(string(value), string(r.Value)))
+		table.Row(r.Partition, r.Offset, r.Timestamp.Format(time.RFC3339), cmp.Or(string(key), string(r.Key)), cmp.Or(string(value), string(r.Value)))
 	}
 	return table.Flush()
 }

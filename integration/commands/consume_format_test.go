@@ -12,7 +12,7 @@ import (
 	"blumfeld/cli/call"
 )
 
-// kcat prints the same bytes for these records.
+// kcat prints the same bytes for these records, except that it ignores \x despite its help.
 func TestConsumeFormat(t *testing.T) {
 	each(t, func(t *testing.T, c *target) {
 		topic := c.recordsTopic("formatted", 2, "retention.ms=-1")
