@@ -84,12 +84,12 @@ func resourceTypeName(kind metadata.ResourceType) string {
 
 // withoutEffect returns the reason why a valid value of a key has no effect, or "" if
 // it has an effect.
-func withoutEffect(kind metadata.ResourceType, key, value string) string {
+func withoutEffect(v config.Values, kind metadata.ResourceType, key, value string) string {
 	switch kind {
 	case metadata.ResourceTopic:
 		return config.TopicDefs().WithoutEffect(key, value)
 	case metadata.ResourceBroker:
-		return config.BrokerDefs().WithoutEffect(key, value)
+		return v.WithoutEffect(key, value)
 	case metadata.ResourceGroup:
 		return config.GroupDefs().WithoutEffect(key, value)
 	case metadata.ResourceClientMetrics:

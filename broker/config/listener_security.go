@@ -117,3 +117,16 @@ func reachesTLS(key string, d *Def) bool {
 	hasMechanism := strings.Count(prefix, ".") > strings.Count(ListenerPrefix(""), ".")
 	return strings.HasPrefix(d.Name, "ssl.") && d != SSLPrincipalMappingRules.def && prefix == strings.ToLower(prefix) && !hasMechanism
 }
+
+// WithoutEffect is Defs.WithoutEffect for a dynamic key of this broker. It also knows which listeners have TLS.
+func (v Values) WithoutEffect(key, valid string) string {
+	if d, ok := listenerKey(key); ok && ofSecurity(d) {
+		listeners, _ := v.Listeners() // Parse has checked them
+		_, controllers := v.NodeListeners(listeners)
+		all := append(slices.Concat(listeners.Bound, listeners.Controller), controllers.Listener)
+		if !slices.ContainsFunc(all, func(l Listener) bool { return l.HasTLS() && key == ListenerPrefix(l.Name)+d.Name }) {
+			return withoutEffect
+		}
+	}
+	return BrokerDefs().WithoutEffect(key, valid)
+}

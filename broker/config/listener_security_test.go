@@ -9,3 +9,12 @@ func TestListenerKeyInUpperCaseIsNotIgnoredSilently(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyListenersWithTLSUseItsKeys(t *testing.T) {
+	v := parse(t, Properties{"listeners": "PLAINTEXT://:9092,SSL://:9093"})
+	for listener, want := range map[string]string{"ssl": "", "plaintext": withoutEffect, "typo": withoutEffect} {
+		if got := v.WithoutEffect(ListenerPrefix(listener)+"ssl.client.auth", "required"); got != want {
+			t.Errorf("%s: got %q, want %q", listener, got, want)
+		}
+	}
+}
