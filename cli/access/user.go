@@ -202,7 +202,7 @@ func findUser(users []admin.User, name string) (admin.User, bool) {
 func deleteUsers(c *call.Call) *cobra.Command {
 	return c.Asks(&cobra.Command{
 		Use: "delete NAME...", Aliases: []string{"rm"}, Short: "Delete users", Args: cobra.MinimumNArgs(1), ValidArgsFunction: completeUsers(c),
-		Long: "Delete the passwords of users. Their quotas, ACLs and open connections stay: take away their rights with blumfeld acl delete NAME.",
+		Long: "Delete the passwords of users. On Blumfeld, their connections and delegation tokens end too. Their quotas and ACLs stay: see blumfeld acl delete NAME.",
 		Example: `  blumfeld user delete alice
   blumfeld user delete alice bob --yes`,
 		RunE: c.RunAdmin(func(ctx context.Context, a *call.Admin, names []string) error {
