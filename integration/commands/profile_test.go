@@ -170,3 +170,38 @@ func TestWordsOfAccess(t *testing.T) {
 		c.do("quota set User:CN=a,O=b:c,client-id:d request_percentage=1").want(0, `^user=CN=a,O=b:c,client-id=d `)
 	})
 }
+
+// The broker's own registry stands in for a foreign one.
+func TestProfileAndForeignRegistry(t *testing.T) {
+	own(t, true, func(t *testing.T, c *target) {
+		var sent text
+		tapped := *c
+		tapped.dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := c.dial(ctx, network, address)
+			return tap{conn, &sent}, err
+		}
+		h, registry := home{&tapped, t.TempDir()}, " --registry http://10.0.0.1:9092"
+		h.do("profile add p -b 10.0.0.1").want(0)
+		if err := os.Rename(writeFile(t, "bootstrap.servers=10.0.0.1", "basic.auth.user.info=a:b"), h.file("p.properties")); err != nil {
+			t.Fatal(err)
+		}
+		h.do("schema delete s --yes --profile p"+registry).want(call.NotFound, `^Registry: 10.0.0.1:9092$`)
+		if strings.Contains(sent.String(), "Authorization") {
+			t.Errorf("the registry has got the profile's password:\n%s", &sent)
+		}
+		h.do("schema list --command-config " + h.file("p.properties") + registry)
+		if !strings.Contains(sent.String(), "Authorization") {
+			t.Error("the registry has not got the password of --command-config")
+		}
+	})
+}
+
+type tap struct {
+	net.Conn
+	sent *text
+}
+
+func (t tap) Write(p []byte) (int, error) {
+	t.sent.Write(p)
+	return t.Conn.Write(p)
+}
