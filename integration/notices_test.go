@@ -21,7 +21,7 @@ func TestNoticesOfAllModules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	parts := []string{"Go's standard library", "htmx"}
+	parts := []string{"Go's standard library", "htmx", "jsonschema-specifications"}
 	for _, module := range info.Deps {
 		parts = append(parts, module.Path+" "+module.Version)
 	}

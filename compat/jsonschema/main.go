@@ -4,7 +4,6 @@
 package main
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -40,27 +39,17 @@ func main() {
 	os.Exit(r.End())
 }
 
-// references returns the meta-schemas, and the documents that the suite expects on a server. Nothing is served: the address is only their name.
+// references returns the documents that the suite expects on a server. Nothing is served: the address is only their name.
 func references(suite fs.FS) (others []codec.Reference, err error) {
-	for _, dir := range []string{"remotes", "schemas"} {
-		err = errors.Join(err, fs.WalkDir(suite, dir, func(file string, entry fs.DirEntry, err error) error {
-			if err != nil || entry.IsDir() {
-				return err
-			}
-			text, err := fs.ReadFile(suite, file)
-			name := "http://localhost:1234" + file[len(dir):]
-			if err == nil && dir == "schemas" {
-				var meta struct {
-					ID    string `json:"$id"`
-					OldID string `json:"id"`
-				}
-				err = json.Unmarshal(text, &meta)
-				name = cmp.Or(meta.ID, meta.OldID)
-			}
-			others = append(others, codec.Reference{Name: name, Text: string(text)})
+	const dir = "remotes"
+	err = fs.WalkDir(suite, dir, func(file string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
 			return err
-		}))
-	}
+		}
+		text, err := fs.ReadFile(suite, file)
+		others = append(others, codec.Reference{Name: "http://localhost:1234" + file[len(dir):], Text: string(text)})
+		return err
+	})
 	return others, err
 }
 

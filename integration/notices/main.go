@@ -1,5 +1,5 @@
-// Command notices prints the licences of all foreign software in the broker's program: Go modules, Go's standard library, and the JavaScript
-// libraries of the console.
+// Command notices prints the licences of all foreign software in the broker's program: Go modules, Go's standard library, the JavaScript
+// libraries of the console, and the meta-schemas of JSON Schema.
 //
 //	go run ./integration/notices >NOTICES
 //
@@ -92,7 +92,7 @@ func (n notices) add(p goPackage) error {
 	}
 	// A foreign library in this repository has its own folder. The folder contains the licence, and the library is a minified file.
 	for _, file := range p.EmbedFiles {
-		if strings.HasSuffix(file, ".min.js") {
+		if strings.HasSuffix(file, ".min.js") || strings.HasSuffix(file, ".min.json") {
 			folder := filepath.Dir(filepath.Join(p.Dir, file))
 			if err := n.addAbove(filepath.Base(folder), folder, folder); err != nil {
 				return err

@@ -21,16 +21,19 @@ const (
 // compiler turns documents into nodes. It leaves out a keyword that is invalid, and notes the first of them as the flaw of the schema.
 type compiler struct {
 	others      map[string]*other
+	meta        map[string]*other // see metaSchema
 	nodes       map[value]*node
 	order       []*node
 	resources   map[string]*resource // by URI
-	anchors     map[string]int       // how many resources have each dynamic anchor
+	anchors     map[string][]*node   // where each dynamic anchor can lead
 	references  []reference
 	children    map[value]map[string]value
 	patterns    map[string]*pattern
 	patternRoom int
 	textRoom    int
 	keptRoom    int
+	warned      []string // the keywords of the warnings
+	warnings    []string
 	flaw        error
 	err         error // there is no schema at all
 }
@@ -104,7 +107,11 @@ func (c *compiler) compile(v value, r *resource) *node {
 	}
 	for _, k := range v.content() {
 		name := k.name().text()
-		if last[name] != k || !n.resource.knows(name) || onlyRef && name != "$ref" && name != "definitions" {
+		if last[name] != k {
+			continue
+		}
+		if !n.resource.knows(name) || onlyRef && name != "$ref" && name != "definitions" {
+			c.skipped(name, k, n.resource)
 			continue
 		}
 		c.applicator(n, name, k, last)
@@ -386,6 +393,7 @@ func (c *compiler) pattern(n *node, source string, at value) *pattern {
 			c.patternRoom -= 100 // a refused pattern has cost time too
 			if _, valid := errors.AsType[unsupported](err); valid {
 				p = &pattern{source: source, unchecked: err}
+				c.warn("pattern", at, err.Error())
 			} else {
 				c.unusablePattern(n, source, at, err)
 			}

@@ -31,12 +31,14 @@ type resource struct {
 	root             value
 	draft            draft
 	noValidation     bool // its meta-schema leaves out the vocabulary for validation
+	builtIn          bool
 	anchors, dynamic map[string]*node
 }
 
-// other is a schema that the caller has given as a reference.
+// other is a schema that the caller has given as a reference, or a meta-schema.
 type other struct {
 	text     string
+	builtIn  bool
 	root     value
 	resource *resource // nil until something refers to it
 }
@@ -141,6 +143,11 @@ func (c *compiler) identify(n *node) {
 		}
 		(*in)[name] = n
 	}
+	dynamicAnchor := func(name string) {
+		if anchor(&r.dynamic, name); !r.builtIn { // see link
+			c.mayLeadTo(name, n)
+		}
+	}
 	if id := v.get(pick(r.draft == draft4, "id", "$id")); id.kind() == str {
 		uri, fragment, err := r.locate(id.text())
 		switch {
@@ -162,12 +169,17 @@ func (c *compiler) identify(n *node) {
 	}
 	if name := v.get("$dynamicAnchor").text(); name != "" && r.draft == draft2020 {
 		anchor(&r.anchors, name)
-		anchor(&r.dynamic, name)
-		c.anchors[name]++
+		dynamicAnchor(name)
 	}
 	if v == r.root && r.draft == draft2019 && v.get("$recursiveAnchor").isTrue() {
-		anchor(&r.dynamic, "")
-		c.anchors[""]++
+		dynamicAnchor("")
+	}
+}
+
+// mayLeadTo notes a target of a dynamic anchor. Two are enough to know that the way decides.
+func (c *compiler) mayLeadTo(anchor string, n *node) {
+	if known := c.anchors[anchor]; len(known) == 0 || len(known) == 1 && known[0] != n {
+		c.anchors[anchor] = append(known, n)
 	}
 }
 
@@ -201,12 +213,13 @@ func (c *compiler) find(text string, from *resource) (target *node, fragment str
 		r = c.resources[uri.String()]
 	}
 	if r == nil {
-		o := cmp.Or(c.others[otherName(uri.String())], c.others[otherName(text)], c.others[otherName(strings.TrimPrefix(uri.Path, "/"))])
+		o := cmp.Or(c.others[otherName(uri.String())], c.others[otherName(text)], c.others[otherName(strings.TrimPrefix(uri.Path, "/"))], c.metaSchema(uri))
 		if c.read(o).kind() == 0 {
 			return nil, "", errors.New("it is not among the references, and no file or address is ever read; register that schema, and list it in `references`")
 		}
 		if o.resource == nil {
 			o.resource = c.newResource(uri, o.root, from)
+			o.resource.builtIn = o.builtIn
 			c.compile(o.root, o.resource)
 		}
 		r = o.resource
@@ -240,15 +253,21 @@ func (c *compiler) link() (dynamic bool) {
 			continue
 		}
 		n.allOf = []*node{target}
+		// All parts of a meta-schema have the same dynamic anchor, and the outermost wins. So only the part that a user refers to counts.
+		if target.resource.builtIn && !n.resource.builtIn {
+			for anchor, top := range target.resource.dynamic {
+				c.mayLeadTo(anchor, top)
+			}
+		}
 		if keyword != "$ref" && target.resource.dynamic[fragment] == target {
 			n.dynamic, candidates = &dynamicRef{fragment, target}, append(candidates, n)
 		}
 	}
 	for _, n := range candidates {
-		if c.anchors[n.dynamic.anchor] > 1 {
+		if targets := c.anchors[n.dynamic.anchor]; len(targets) != 1 {
 			n.allOf, dynamic = nil, true
 		} else {
-			n.dynamic = nil
+			n.allOf, n.dynamic = targets, nil
 		}
 	}
 	return dynamic

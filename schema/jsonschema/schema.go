@@ -1,6 +1,6 @@
 // Package jsonschema owns JSON Schemas and their values: drafts 4, 6, 7, 2019-09 and 2020-12. A schema that names no draft is of draft 7. The
 // keyword `format` is only an annotation, and so is a `pattern` that needs backtracking.
-// The package must not know files or the network: a $ref leads only to schemas that the caller gives.
+// The package must not know files or the network: a $ref leads only to schemas that the caller gives, and to the meta-schemas.
 package jsonschema
 
 import (
@@ -26,11 +26,12 @@ const (
 
 // Schema is a parsed JSON Schema.
 type Schema struct {
-	root    *node
-	others  []codec.Reference
-	flaw    error
-	dynamic bool // see compiler.link
-	idle    sync.Pool
+	root     *node
+	others   []codec.Reference
+	flaw     error
+	warnings []string
+	dynamic  bool // see compiler.link
+	idle     sync.Pool
 }
 
 // workspace is the memory for checking one value.
@@ -46,7 +47,7 @@ func Parse(text string, others []codec.Reference) (*Schema, error) {
 		return nil, err
 	}
 	c := compiler{
-		others: map[string]*other{}, nodes: map[value]*node{}, resources: map[string]*resource{}, anchors: map[string]int{},
+		others: map[string]*other{}, nodes: map[value]*node{}, resources: map[string]*resource{}, anchors: map[string][]*node{},
 		children: map[value]map[string]value{}, patterns: map[string]*pattern{}, patternRoom: maxPatternSize, textRoom: maxText - len(text),
 		keptRoom: baseKept + keptPerByte*len(text),
 	}
@@ -63,7 +64,7 @@ func Parse(text string, others []codec.Reference) (*Schema, error) {
 	if c.err != nil {
 		return nil, c.err
 	}
-	s.flaw = c.flaw
+	s.flaw, s.warnings = c.flaw, c.warnings
 	return s, nil
 }
 
