@@ -5,12 +5,16 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.apache.flink.avro.registry.confluent.shaded.io.confluent.kafka.schemaregistry.avro.AvroSchema;
 import org.apache.flink.avro.shaded.org.apache.avro.AvroRuntimeException;
+import org.apache.flink.avro.shaded.org.apache.avro.Schema;
 import org.apache.flink.avro.shaded.org.apache.avro.SchemaCompatibility;
+import org.apache.flink.avro.shaded.org.apache.avro.util.internal.Accessor;
 
 /** Answers each line of its input, which is a pair of schemas, with a line of results. main.go describes the columns. */
 public final class Reference {
@@ -23,7 +27,8 @@ public final class Reference {
       AvroSchema b = parse(columns[2], columns[3], false);
       String validity = (a != null) + " " + (b != null);
       out.println(a == null || b == null ? validity : String.join("\t", validity, a.canonicalString(), b.canonicalString(),
-          normalized(columns[0], columns[1]), normalized(columns[2], columns[3]), rules(a, b), rules(b, a)));
+          normalized(columns[0], columns[1]), normalized(columns[2], columns[3]), a.rawSchema().toString(), "" + a.deepEquals(b),
+          rules(a, b), rules(b, a)));
     }
     out.flush();
   }
@@ -41,7 +46,40 @@ public final class Reference {
     }
   }
 
+  /** Removes the defaults that Avro calls invalid, because SchemaCompatibility would count on them. */
+  private static void dropInvalidDefaults(Schema schema, Set<String> seen) {
+    switch (schema.getType()) {
+      case ARRAY -> dropInvalidDefaults(schema.getElementType(), seen);
+      case MAP -> dropInvalidDefaults(schema.getValueType(), seen);
+      case UNION -> schema.getTypes().forEach(branch -> dropInvalidDefaults(branch, seen));
+      case RECORD -> {
+        if (seen.add(schema.getFullName())) {
+          for (Schema.Field field : schema.getFields()) {
+            try {
+              Accessor.createField(field.name(), field.schema(), null, Accessor.defaultValue(field), true, field.order());
+            } catch (AvroRuntimeException e) {
+              dropDefault(field);
+            }
+            dropInvalidDefaults(field.schema(), seen);
+          }
+        }
+      }
+      default -> { }
+    }
+  }
+
+  private static void dropDefault(Schema.Field field) {
+    try {
+      var value = Schema.Field.class.getDeclaredField("defaultValue");
+      value.setAccessible(true);
+      value.set(field, null);
+    } catch (ReflectiveOperationException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
   private static String rules(AvroSchema reader, AvroSchema writer) {
+    dropInvalidDefaults(reader.rawSchema(), new HashSet<>());
     try {
       return SchemaCompatibility.checkReaderWriterCompatibility(reader.rawSchema(), writer.rawSchema()).getResult().getIncompatibilities()
           .stream().map(i -> i.getType().name()).distinct().sorted().collect(Collectors.joining(" "));

@@ -22,7 +22,7 @@ const pairs, validPairs = 11_000, 10_000
 const ambiguous = "AMBIGUOUS_FIELD_ALIAS"
 
 // columns are the cases that the columns of an answer belong to. Only the first one is there if a schema is invalid.
-var columns = []string{"validity", "text", "text", "normalized", "normalized", "compatibility", "compatibility"}
+var columns = []string{"validity", "text", "text", "normalized", "normalized", "resolved", "equality", "compatibility", "compatibility"}
 
 func main() {
 	seed := flag.Uint64("seed", 1, "chooses the schemas")
@@ -56,7 +56,7 @@ func run(r *report.Report, seed uint64, java []string) error {
 		}
 		if len(want) == len(columns) {
 			valid++
-			for _, rules := range want[5:] {
+			for _, rules := range want[7:] {
 				if rules == "" {
 					rules = "compatible"
 				}
@@ -87,7 +87,8 @@ func answer(question []string) []string {
 	if a == nil || b == nil {
 		return []string{validity}
 	}
-	return []string{validity, a.Text(), b.Text(), normalized(question[0], a), normalized(question[2], b), rules(a, b), rules(b, a)}
+	return []string{validity, a.Text(), b.Text(), normalized(question[0], a), normalized(question[2], b),
+		schema.Formatter("AVRO", "resolved")(a), fmt.Sprint(a.Identity(false) == b.Identity(false)), rules(a, b), rules(b, a)}
 }
 
 // normalized checks the defaults first, like a registry. Java also checks those of the reference.

@@ -21,13 +21,14 @@ type finding struct {
 type comparison struct {
 	named     map[[2]*avroType][]finding // by reader and writer; a pair that is still being compared has no findings
 	steps     int
+	defaults  encoder
 	ambiguous *finding // Java refuses an ambiguous alias even if another branch of a union fits
 }
 
 func canRead(reader, writer *avroType) ([]codec.Problem, error) {
 	c := comparison{named: make(map[[2]*avroType][]finding)}
 	found := c.types(reader, writer, 0)
-	if c.steps > maxSteps {
+	if c.steps > maxSteps || c.defaults.exhausted() {
 		return nil, fmt.Errorf("the comparison of the schemas: %w", codec.ErrBudget)
 	}
 	if found == nil && c.ambiguous != nil {
@@ -177,6 +178,11 @@ func (c *comparison) field(r *avroType, i int, w *avroType, depth int) []finding
 	case at >= 0:
 		return c.types(t, w.types[at], depth+1)
 	case f.fallback != nil:
+		// Deviation: Java's check takes any default, although its readers then fail.
+		if m := c.unusable(t, f.fallback); m != nil {
+			return c.problem("READER_FIELD_MISSING_DEFAULT_VALUE", `give the field a "default" of its type; null needs a union that begins with "null"`,
+				"the writer's %v lacks the field, and the reader's default is invalid: %v", w, m.mismatch())
+		}
 		return nil
 	}
 	rule, remedy := "READER_FIELD_MISSING_DEFAULT_VALUE", `give the field a "default"; if it was renamed, add the other name to its "aliases"`
@@ -186,4 +192,21 @@ func (c *comparison) field(r *avroType, i int, w *avroType, depth int) []finding
 		remedy = `give the field "default": null`
 	}
 	return c.problem(rule, remedy, "the reader's field has no default, and the writer's %v lacks it", w)
+}
+
+// unusable returns why a reader cannot fill in a default, or nil. Java makes bytes or a fixed of any string, but an enum only of its symbols.
+func (c *comparison) unusable(t *avroType, v *value) *misfit {
+	e := &c.defaults
+	if e.exhausted() {
+		return nil // canRead fails
+	}
+	e.out = e.out[:0]
+	if m := e.value(t, v, looseDefault, 0); m != nil {
+		return m
+	}
+	m := e.value(t, v, exactDefault, 0)
+	if m != nil && m.t != nil && (m.t.kind == avroBytes || m.t.kind == avroFixed) {
+		return nil
+	}
+	return m
 }

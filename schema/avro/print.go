@@ -16,6 +16,7 @@ import (
 type printer struct {
 	out        []byte
 	normalize  bool
+	sort       bool          // the properties and aliases, which `normalize` does too
 	referenced map[name]bool // defined by other schemas
 	defined    map[name]bool // nil: write all named types as their full names
 	defaults   encoder       // finds the branches of the defaults of unions
@@ -23,10 +24,12 @@ type printer struct {
 
 // outline returns the definition of a named type without those of the named types in it.
 func outline(t *avroType) string {
-	var p printer
+	p := printer{sort: true}
 	p.definition(t, "")
 	return string(p.out)
 }
+
+func (p *printer) sorts() bool { return p.sort || p.normalize }
 
 func (p *printer) raw(s string) { p.out = append(p.out, s...) }
 
@@ -117,7 +120,7 @@ func relative(n name, space string, hidden bool) string {
 
 func (p *printer) definition(t *avroType, space string) {
 	p.raw("{")
-	if t.isError && !p.normalize {
+	if t.isError && !p.sorts() {
 		p.member("type", "error")
 	} else {
 		p.member("type", t.kind.String())
@@ -148,7 +151,7 @@ func (p *printer) definition(t *avroType, space string) {
 	}
 	p.members(&t.extra, t.leadingKeys(), nil)
 	var aliases []string
-	for _, alias := range sorted(p.normalize, t.aliases, compareNames) {
+	for _, alias := range sorted(p.sorts(), t.aliases, compareNames) {
 		aliases = append(aliases, relative(alias, t.name.space, true))
 	}
 	if aliases != nil {
@@ -175,7 +178,7 @@ func (p *printer) field(record *avroType, i int) {
 		p.member("order", f.order)
 	}
 	if f.aliases != nil {
-		p.list("aliases", sorted(p.normalize, f.aliases, compareUTF16))
+		p.list("aliases", sorted(p.sorts(), f.aliases, compareUTF16))
 	}
 	p.members(&f.extra, nil, nil)
 	p.raw("}")
@@ -184,7 +187,7 @@ func (p *printer) field(record *avroType, i int) {
 // members writes the members of an object. Their normal order is `leading`, and then the alphabet. t is the type of a default, or nil.
 func (p *printer) members(v *value, leading []string, t *avroType) {
 	rank := func(key string) uint { return uint(slices.Index(leading, key)) }
-	for _, m := range sorted(p.normalize, v.items, func(a, b value) int { return cmp.Or(cmp.Compare(rank(a.key), rank(b.key)), compareUTF16(a.key, b.key)) }) {
+	for _, m := range sorted(p.sorts(), v.items, func(a, b value) int { return cmp.Or(cmp.Compare(rank(a.key), rank(b.key)), compareUTF16(a.key, b.key)) }) {
 		var inner *avroType
 		if t != nil && t.kind == avroMap {
 			inner = t.types[0]

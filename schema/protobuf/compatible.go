@@ -158,10 +158,13 @@ func family(kind protoreflect.Kind) protoreflect.Kind {
 // oneofs finds the fields that a writer can set together while the reader keeps only one, and the choices that the reader has lost.
 func (c *comparison) oneofs(p pair) {
 	first := map[string]*protoField{} // for each oneof of the reader, a field of the writer that is in it
-	has := map[string]bool{}
+	kept := map[string]bool{}         // the oneofs of which the reader has the name or a field. Dropping a whole oneof is like dropping a field
 	for _, r := range p.reader.ordered {
-		has[r.oneof] = true
+		kept[r.oneof] = true
 		w := p.writer.fields[r.number]
+		if w != nil {
+			kept[w.oneof] = true
+		}
 		if r.oneof == "" || w == nil {
 			continue
 		}
@@ -178,7 +181,7 @@ func (c *comparison) oneofs(p pair) {
 		}
 	}
 	for _, w := range p.writer.ordered {
-		if r := p.reader.fields[w.number]; w.oneof != "" && has[w.oneof] && (r == nil || r.oneof != w.oneof) {
+		if w.oneof != "" && kept[w.oneof] && p.reader.fields[w.number] == nil {
 			c.report("ONEOF_FIELD_REMOVED", p.pathOf(w.name), "keep the field in the oneof", "the writer has field %d in the oneof %.200s, but the reader does not", w.number, w.oneof)
 		}
 	}

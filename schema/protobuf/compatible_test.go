@@ -33,6 +33,11 @@ func TestCanRead(t *testing.T) {
 		{`int32 a = 1; int32 b = 2;`, `oneof o { int32 a = 1; int32 b = 2; }`, "MULTIPLE_FIELDS_MOVED_TO_ONEOF M.o"},
 		{`oneof o { int32 a = 1; } int32 b = 2;`, `oneof o { int32 a = 1; int32 b = 2; }`, "FIELD_MOVED_TO_EXISTING_ONEOF M.o"},
 		{`oneof o { int32 a = 1; int32 b = 2; }`, `oneof o { int32 a = 1; }`, "ONEOF_FIELD_REMOVED M.b"},
+		{`oneof o { int32 a = 1; int32 b = 2; }`, `oneof p { int32 a = 1; }`, "ONEOF_FIELD_REMOVED M.b"},
+		{`oneof o { int32 a = 1; int32 b = 2; }`, `int32 a = 1;`, "ONEOF_FIELD_REMOVED M.b"},
+		{`oneof o { int32 a = 1; int32 b = 2; }`, `oneof o { int32 a = 1; } int32 b = 2;`, ""},
+		{`oneof o { int32 a = 1; int32 b = 2; }`, `oneof o { int32 a = 1; } oneof p { int32 b = 2; }`, ""},
+		{`oneof o { int32 a = 1; int32 b = 2; }`, ``, ""},
 		{`optional int32 a = 1;`, `required int32 a = 1;`, "REQUIRED_FIELD_ADDED M.a"},
 		{`required int32 a = 1;`, ``, "REQUIRED_FIELD_REMOVED M.a"},
 	} {

@@ -17,6 +17,7 @@ import (
 type printer struct {
 	*Schema
 	sorted bool
+	bare   bool // without extensions
 	out    []byte
 	indent int
 	inside string // the full name of the message that is being printed, or of the package
@@ -25,7 +26,20 @@ type printer struct {
 
 // print returns false if the text would be too long. A few bytes of a descriptor can stand for a long name.
 func (s *Schema) print(sorted bool) (text string, ok bool) {
-	p, d := printer{Schema: s, sorted: sorted, inside: s.scope}, s.desc
+	return s.printWith(printer{sorted: sorted})
+}
+
+// WithoutExtensions is like Text, without extensions, their ranges, and custom options other than Confluent's.
+func (s *Schema) WithoutExtensions() string {
+	if text, ok := s.printWith(printer{bare: true}); ok {
+		return text
+	}
+	return s.source
+}
+
+func (s *Schema) printWith(p printer) (text string, ok bool) {
+	p.Schema, p.inside = s, s.scope
+	d := s.desc
 	if d.Edition != nil {
 		p.line(`edition = "2023";`)
 	} else {
@@ -38,8 +52,8 @@ func (s *Schema) print(sorted bool) (text string, ok bool) {
 	p.imports()
 	p.gap()
 	p.statements(d, d.Options)
-	b := p.newBody(s.messages, nil, d.Extension, false)
-	p.extensions(b, d.Extension)
+	b := p.newBody(s.messages, nil, unless(p.bare, d.Extension), false)
+	p.extensions(b, unless(p.bare, d.Extension))
 	p.flush(b, len(b.types))
 	p.enums(d.EnumType)
 	for _, service := range d.Service {
@@ -172,11 +186,11 @@ func (p *printer) message(t *protoType) {
 		spans = append(spans, span{int64(r.GetStart()), int64(r.GetEnd()) - 1})
 	}
 	p.reserved(spans, d.ReservedName, int64(protowire.MaxValidNumber))
-	for _, r := range sortedIf(p.sorted, d.ExtensionRange, (*descriptorpb.DescriptorProto_ExtensionRange).GetStart) {
+	for _, r := range sortedIf(p.sorted, unless(p.bare, d.ExtensionRange), (*descriptorpb.DescriptorProto_ExtensionRange).GetStart) {
 		p.line("extensions %s%s;", span{int64(r.GetStart()), int64(r.GetEnd()) - 1}.text(int64(protowire.MaxValidNumber)), brackets(p.options(r, r.Options)))
 	}
 	p.inside = t.name
-	b := p.newBody(t.inner, d.Field, d.Extension, t.spellsEntries)
+	b := p.newBody(t.inner, d.Field, unless(p.bare, d.Extension), t.spellsEntries)
 	// The oneofs follow the other fields, since Java's client sends them so.
 	var oneofs []int32
 	members := map[int32][]*descriptorpb.FieldDescriptorProto{}
@@ -201,10 +215,17 @@ func (p *printer) message(t *protoType) {
 			}
 		})
 	}
-	p.extensions(b, d.Extension)
+	p.extensions(b, unless(p.bare, d.Extension))
 	p.flush(b, len(b.types))
 	p.enums(d.EnumType)
 	p.inside = outer
+}
+
+func unless[T any](drop bool, items []T) []T {
+	if drop {
+		return nil
+	}
+	return items
 }
 
 func sortedIf[T any, K cmp.Ordered](sorted bool, items []T, key func(T) K) []T {

@@ -44,7 +44,9 @@ func (p *printer) options(owner, options proto.Message) (out []string) {
 			return strings.Compare(a[:strings.IndexByte(a, ' ')], b[:strings.IndexByte(b, ' ')])
 		})
 	}
-	return append(out, unresolved...)
+	return slices.DeleteFunc(append(out, unresolved...), func(option string) bool {
+		return p.bare && strings.HasPrefix(option, "(") && !strings.HasPrefix(strings.TrimLeft(option, "(."), "confluent.")
+	})
 }
 
 // extensionName leaves out the first dot where it can, because Java's client knows Confluent's options only without it.
