@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"blumfeld/cli/call"
+	"blumfeld/schema"
 	"blumfeld/schema/registry"
 )
 
@@ -37,6 +38,7 @@ func registerCommand(c *call.Call) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		warn(c, s)
 		added.Subject, added.Type = subject, s.Type
 		return c.Print(summarize(added), func() error {
 			c.Printf("The schema is version %d of %s, with the id %d.\n", added.Version, subject, added.ID)
@@ -68,6 +70,7 @@ func checkCommand(c *call.Call) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		warn(c, s)
 		if _, err := r.SubjectVersions(ctx, subject); codeOf(err) == registry.SubjectNotFound { // a misspelt subject would pass unnoticed
 			c.Notef("The subject %s does not exist, so there is nothing to compare with.\n", subject)
 		}
@@ -88,4 +91,13 @@ func checkCommand(c *call.Call) *cobra.Command {
 		}
 		return err
 	})
+}
+
+// warn names what a registry accepts although it has no effect. It reads no references, and leaves errors to the registry.
+func warn(c *call.Call, s sr.Schema) {
+	if parsed, err := schema.Parse(s.Type.String(), s.Schema, nil); err == nil {
+		for _, warning := range parsed.Warnings() {
+			c.Notef("Warning: %s\n", warning)
+		}
+	}
 }
