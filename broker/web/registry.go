@@ -44,21 +44,22 @@ func wantsRegistry(r *http.Request) bool {
 	}
 }
 
-// fromBrowser reports whether a browser has sent a request. Without TLS, only the User-Agent gives its GET away.
+// fromBrowser reports whether a browser has sent a request. Without TLS, only the User-Agent gives its GET away. That of PowerShell
+// begins like a browser's.
 func fromBrowser(r *http.Request) bool {
-	return r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" || strings.HasPrefix(r.UserAgent(), "Mozilla/")
+	return r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" ||
+		strings.HasPrefix(r.UserAgent(), "Mozilla/") && !strings.Contains(r.UserAgent(), "PowerShell/")
 }
 
 // serveRegistry passes the request of a client with access to h, which finds the client with PrincipalOf.
 func (a *access) serveRegistry(h http.Handler, w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Type", acceptedType(r))
 	if r.URL.Path == "/" && (r.Method == http.MethodGet || r.Method == http.MethodHead) { // the usual health check of a registry
-		w.Header().Set("Content-Type", registryType)
 		io.WriteString(w, "{}")
 		return
 	}
 	// An unknown path, such as /favicon.ico, needs no login and does not make a connection that of a serializer.
 	if routes, ok := h.(interface{ Owns(path string) bool }); ok && r.URL.Path != "/" && !routes.Owns(r.URL.Path) {
-		w.Header().Set("Content-Type", registryType)
 		w.WriteHeader(http.StatusNotFound)
 		io.WriteString(w, `{"error_code":404,"message":"HTTP 404 Not Found"}`)
 		return
@@ -98,7 +99,6 @@ func (a *access) identifyClient(w http.ResponseWriter, r *http.Request) (who sas
 type registryErrors struct{ http.ResponseWriter }
 
 func (w registryErrors) refuse(status int, text string) {
-	w.Header().Set("Content-Type", registryType)
 	w.WriteHeader(status)
 	json.NewEncoder(w).Encode(map[string]any{"error_code": status*100 + 1, "message": strings.TrimSpace(text)})
 }

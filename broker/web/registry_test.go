@@ -41,6 +41,8 @@ func TestWhoReachesTheRegistry(t *testing.T) {
 		{"a page without an origin", "DELETE http://localhost/subjects/a", open, []string{"Origin", "null"}, 403, forbidden},
 		{"a rebound name writes", "PUT http://foreign.example/config", open, []string{"Origin", "http://foreign.example"}, 403, forbidden},
 		{"a rebound name reads", "GET http://foreign.example/subjects", open, []string{"User-Agent", "Mozilla/5.0"}, 403, forbidden},
+		{"PowerShell", "PUT http://any.example/config", open, []string{"User-Agent", "Mozilla/5.0 (Windows NT) WindowsPowerShell/5.1"}, 200, anonymous},
+		{"a page as PowerShell", "PUT http://any.example/config", open, []string{"User-Agent", "PowerShell/7", "Origin", "http://any.example"}, 403, forbidden},
 		{"no login", "GET http://localhost/subjects", withSASL, nil, 401, unknown},
 		{"a wrong password", "GET http://localhost/subjects", withSASL, basic("alice", "pears"), 401, unknown},
 		{"a password", "GET http://any.example/subjects", withSASL, basic("alice", "apples"), 200, "registry for User:alice"},
@@ -58,6 +60,19 @@ func TestWhoReachesTheRegistry(t *testing.T) {
 		h.ServeHTTP(w, r.WithContext(Over(OnLoopback(r.Context()), c.over)))
 		if w.Code != c.status || !strings.Contains(w.Body.String(), c.body) {
 			t.Errorf("%s: status %d, %q; want %d, %q", c.name, w.Code, w.Body, c.status, c.body)
+		}
+	}
+	for accept, want := range map[string]string{
+		"": registryType, "*/*": registryType, "text/html": registryType, "application/json;q=0": registryType,
+		"application/json": "application/json", "application/json, text/plain, */*": "application/json",
+		registryType + ", application/json": registryType, "application/json; q=0.5, " + registryType: registryType,
+	} {
+		for _, over := range []Connection{open, withSASL} {
+			r, w := httptest.NewRequest("GET", "/subjects", nil), httptest.NewRecorder()
+			r.Header.Set("Accept", accept)
+			if h.ServeHTTP(w, r.WithContext(Over(r.Context(), over))); w.Header().Get("Content-Type") != want {
+				t.Errorf("Accept %q, status %d: the type is %q, want %q", accept, w.Code, w.Header().Get("Content-Type"), want)
+			}
 		}
 	}
 	if users.checks != 2 {
