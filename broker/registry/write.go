@@ -117,7 +117,7 @@ func (s *Service) append(ctx context.Context, term journal.Term, records []regis
 		case err == nil:
 		case !first:
 			return fmt.Errorf("only a part of the change has been stored: %w", err)
-		case errors.Is(err, journal.ErrUnknown), errors.Is(err, kerr.MessageTooLarge):
+		case errors.Is(err, journal.ErrUnknown), errors.Is(err, journal.ErrFull), errors.Is(err, kerr.MessageTooLarge):
 			return err
 		default:
 			return again{err}

@@ -14,6 +14,7 @@ import (
 	"blumfeld/broker/replica"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
+	"blumfeld/logstore"
 	"blumfeld/protocol/batch"
 )
 
@@ -134,6 +135,9 @@ func (j *Journal) AwaitEnd(ctx context.Context, at Position) error {
 // ErrUnknown means that a batch can still be committed.
 var ErrUnknown = errors.New("it is unknown whether the change has been stored")
 
+// ErrFull means that the leader has no room for a batch.
+var ErrFull = errors.New("the change has not been stored, because the disk is full")
+
 // Append appends a batch if this broker still leads in the term, and waits until it is committed. Unless the error is ErrUnknown, nothing
 // has been written.
 func (j *Journal) Append(ctx context.Context, term Term, b batch.Batch) error {
@@ -142,6 +146,9 @@ func (j *Journal) Append(ctx context.Context, term Term, b batch.Batch) error {
 		return err
 	}
 	at, err := p.AppendAsCoordinator(b, term.Epoch, replica.Verification{})
+	if errors.Is(err, logstore.ErrNoSpace) {
+		return fmt.Errorf("%w on broker %d: make room there, and try again", ErrFull, j.o.NodeID)
+	}
 	if err != nil && !errors.Is(err, kerr.KafkaStorageError) {
 		return err
 	}
