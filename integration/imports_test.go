@@ -88,7 +88,7 @@ var allowed = map[string][]string{
 	"broker/registry":          {"broker/config", "broker/peer", "broker/registry/journal", "broker/registry/rest", "broker/registry/validate", "broker/replica", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "protocol", "protocol/batch", "schema", "schema/registry", "security/acl"},
 	"broker/registry/journal":  {"broker/internal/committed", "broker/replica", "controller", "controller/metadata", "logstore", "protocol/batch"},
 	"broker/registry/validate": {"broker/config", "protocol/batch", "schema", "schema/codec"},
-	"broker/registry/rest":     {"schema/registry"},
+	"broker/registry/rest":     {"schema", "schema/registry"},
 	"schema/internal/spelling": {},
 	"schema/codec":             {},
 	"schema/avro":              {"schema/codec", "schema/internal/spelling"},

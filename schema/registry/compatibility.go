@@ -61,7 +61,7 @@ func (c *candidate) valid() (*schema.Schema, error) {
 // compare returns the reasons of the latest version that has any.
 func (s *State) compare(c *candidate, p *schema.Schema, versions []Entry) ([]string, error) {
 	level := c.config.Level
-	if level == None {
+	if level == None || c.Force {
 		return nil, nil
 	}
 	direction, transitive := strings.CutSuffix(string(level), "_TRANSITIVE")

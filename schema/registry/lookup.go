@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 
@@ -13,6 +14,7 @@ type Request struct {
 	ID        int  `json:"id,omitempty"`      // only in the mode IMPORT
 	Version   int  `json:"version,omitempty"` // outside the mode IMPORT, it must be the next version
 	Normalize bool `json:"-"`
+	Force     bool `json:"-"` // Register does not check the compatibility
 	// Stop, if set, is asked between the versions of a transitive check, which ends with its error.
 	Stop func() error `json:"-"`
 }
@@ -25,12 +27,14 @@ type candidate struct {
 	full    Content // with what it inherits, and the text as it was sent
 	amends  bool    // it has no text, and changes only the metadata or the rules of the latest version
 	parsed  parsed
+	prints  *prints // nil until a match needs them
+	budget  int     // for parsing the versions that it may match
 }
 
 func invalid(err error) error { return Errorf(InvalidSchema, "Invalid schema: %.2000v", err) }
 
 func (s *State) candidate(subject string, r Request) (*candidate, error) {
-	c := &candidate{Request: r, subject: subject, config: s.EffectiveConfig(subject)}
+	c := &candidate{Request: r, subject: subject, config: s.EffectiveConfig(subject), budget: maxWork}
 	c.Type = typeOf(c.Type)
 	c.Normalize = r.Normalize || c.config.Normalize != nil && *c.config.Normalize
 	var previous Content
@@ -107,30 +111,43 @@ func (s *State) Lookup(subject string, r Request, f Filter) (Entry, error) {
 	return Entry{}, Errorf(SchemaNotFound, "Schema not found: no version of %.300q has it.", subject)
 }
 
-// match prefers a version with just the metadata and rules that were sent. Then it tries what the request would inherit, and at last takes
-// anything for what the request leaves out: serializers send only the text.
+// likeness is how much a version must resemble a request.
+type likeness int
+
+const (
+	samePrint   likeness = iota // the same references, and the same text as we print it
+	sameMeaning                 // equal for Confluent's registry
+)
+
+// match prefers the same print, because a subject can have several spellings of one schema, each with its own id.
 func (s *State) match(c *candidate, versions []Entry) (Entry, bool) {
-	context := ContextOf(c.subject)
+	if e, ok := s.matchBy(samePrint, c, slices.Clone(versions)); ok || c.amends {
+		return e, ok
+	}
+	return s.matchBy(sameMeaning, c, versions)
+}
+
+// matchBy prefers a version with just the metadata and rules that were sent. Then it tries what the request would inherit, and at last takes
+// anything for what the request leaves out: serializers send only the text.
+func (s *State) matchBy(like likeness, c *candidate, versions []Entry) (Entry, bool) {
 	s.mu.RLock()
 	versions = slices.DeleteFunc(versions, func(e Entry) bool { return e.Type != c.Type || !s.owns(&e) })
 	s.mu.RUnlock()
-	versions = slices.DeleteFunc(versions, func(e Entry) bool {
-		return !slices.EqualFunc(e.References, c.References, func(a, b Reference) bool { return a.Name == b.Name && a.key(context) == b.key(context) })
-	})
+	versions = slices.DeleteFunc(versions, func(e Entry) bool { return !c.refersLike(like, e) })
 	sent := mergeMetadata(c.Metadata)
 	asSent := func(e Entry) bool { return !c.amends && e.Metadata.equal(sent) && e.RuleSet.equal(c.RuleSet) }
 	for _, e := range slices.Backward(versions) {
-		if e.Text == c.Text && asSent(e) {
+		if like == samePrint && e.Text == c.Text && asSent(e) {
 			return e, true // without parsing
 		}
 	}
-	versions = s.sameText(c, versions)
+	versions = s.sameText(like, c, versions)
 	inherited := func(e Entry) bool { return e.Metadata.equal(c.metadataAt(e.Version)) }
 	for _, fits := range []func(Entry) bool{
 		asSent,
 		func(e Entry) bool { return inherited(e) && e.RuleSet.equal(c.full.RuleSet) },
 		func(e Entry) bool {
-			return !c.amends && (c.Metadata == nil || inherited(e) || e.Metadata.equal(sent)) &&
+			return !c.amends && (c.Metadata == nil || inherited(e) || e.Metadata.equal(sent) || like == sameMeaning && e.numbered(sent)) &&
 				(c.RuleSet == nil || e.RuleSet.equal(c.full.RuleSet) || e.RuleSet.equal(c.RuleSet))
 		},
 	} {
@@ -143,20 +160,51 @@ func (s *State) match(c *candidate, versions []Entry) (Entry, bool) {
 	return Entry{}, false
 }
 
+// numbered reports whether a version has this metadata, if its number is filled in wherever the versionProperty is missing.
+func (e Entry) numbered(m *Metadata) bool {
+	number := &Metadata{Properties: map[string]string{versionProperty: strconv.Itoa(e.Version)}}
+	return mergeMetadata(number, e.Metadata).equal(mergeMetadata(number, m))
+}
+
+// refersLike reports whether the references of a version allow a match.
+func (c *candidate) refersLike(like likeness, e Entry) bool {
+	context := ContextOf(c.subject)
+	qualified := func(r Reference) Reference { return Reference{r.Name, r.key(context).subject, r.Version} }
+	set := func(references []Reference) map[Reference]bool {
+		all := make(map[Reference]bool)
+		for _, r := range references {
+			all[qualified(r)] = true
+		}
+		return all
+	}
+	switch {
+	case like == sameMeaning && len(c.References) == 0: // a generated class has its types inline
+		return true
+	case like == sameMeaning && c.Normalize:
+		return maps.Equal(set(e.References), set(c.References))
+	}
+	return slices.EqualFunc(e.References, c.References, func(a, b Reference) bool { return qualified(a) == qualified(b) })
+}
+
+func (p *prints) match(like likeness, o *prints, normalize bool) bool {
+	if like == samePrint {
+		return p.text == o.text || normalize && p.normalized == o.normalized
+	}
+	return p.identity == o.identity || normalize && p.normalIdentity == o.normalIdentity
+}
+
 // sameText keeps the versions whose text means the same as the candidate's.
-func (s *State) sameText(c *candidate, versions []Entry) (same []Entry) {
-	var own *prints
-	if len(versions) > 0 {
+func (s *State) sameText(like likeness, c *candidate, versions []Entry) (same []Entry) {
+	if len(versions) > 0 && c.prints == nil {
 		if p, err := c.parsed.get(); err == nil {
-			own = new(printsOf(p))
+			c.prints = new(printsOf(p))
 		}
 	}
-	budget := maxWork
 	for _, e := range slices.Backward(versions) {
-		if e.Text == c.Text {
+		if like == samePrint && e.Text == c.Text {
 			same = append(same, e)
-		} else if own != nil {
-			if p := s.printsOfStored(e, &budget); p != nil && (p.text == own.text || c.Normalize && p.normalized == own.normalized) {
+		} else if c.prints != nil {
+			if p := s.printsOfStored(e, &c.budget); p != nil && p.match(like, c.prints, c.Normalize) {
 				same = append(same, e)
 			}
 		}

@@ -159,12 +159,14 @@ func (c *cache) add(k cacheKey, p parsed) parsed {
 // prints has the hashes of a schema as we print it. Another registry may have stored it in another spelling. A Stored keeps them, so that
 // lookups parse each version only once.
 type prints struct {
-	epoch            int
-	text, normalized [sha256.Size]byte
+	epoch                    int
+	text, normalized         [sha256.Size]byte
+	identity, normalIdentity [sha256.Size]byte
 }
 
 func printsOf(p *schema.Schema) prints {
-	return prints{text: sha256.Sum256([]byte(p.Text())), normalized: sha256.Sum256([]byte(p.Normalized()))}
+	sum := func(text string) [sha256.Size]byte { return sha256.Sum256([]byte(text)) }
+	return prints{text: sum(p.Text()), normalized: sum(p.Normalized()), identity: sum(p.Identity(false)), normalIdentity: sum(p.Identity(true))}
 }
 
 // printsOfStored returns nil if a reference is missing, or the budget is spent.

@@ -181,7 +181,7 @@ func (s *State) imported(c *candidate) (Entry, error) {
 	}
 	e.GUID = e.Sum()
 	if owner, ok := s.ByID(ContextOf(e.Subject), e.ID); ok {
-		if _, same := s.match(c, []Entry{owner}); !same {
+		if _, same := s.matchBy(samePrint, c, []Entry{owner}); !same {
 			return Entry{}, Errorf(NotPermitted, "Overwrite new schema with id %d is not permitted: the id means another schema. Import into another context, "+
 				"or permanently delete all versions with this id", e.ID)
 		}

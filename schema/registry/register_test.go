@@ -122,13 +122,14 @@ func TestConfigIsInheritedByField(t *testing.T) {
 
 func TestNormalize(t *testing.T) {
 	r := newTopic(t)
-	r.add("s", text(`{"type":"int","y":1,"x":2}`))
-	other := text(`{"type":"int","x":2,"y":1}`)
+	const given = `{"type":"record","name":"R","doc":"","fields":[],"y":1,"x":2}`
+	r.add("s", text(given))
+	other := text(`{"type":"record","name":"R","fields":[],"x":2,"y":1}`)
 	r.expect(errOf(r.Lookup("s", other, Live)), SchemaNotFound)
 	other.Normalize = true
 	r.expect(errOf(r.Lookup("s", other, Live)), 0)
 	r.must(r.SetConfig("n", Config{Normalize: new(true)}))
-	if e := r.add("n", text(`{"type":"int","y":1,"x":2}`)); e.Text != other.Text {
+	if e := r.add("n", text(given)); e.Text != other.Text {
 		t.Error(e.Text)
 	}
 }

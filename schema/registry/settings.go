@@ -94,6 +94,32 @@ func (s *State) Unalias(subject string) string {
 	return subject
 }
 
+// Aliases returns the sorted aliases with a prefix, by the subject that they stand for.
+func (s *State) Aliases(prefix string) map[string][]string {
+	aliases := make(map[string][]string)
+	for _, alias := range withPrefix(s, s.configs, prefix) {
+		if subject := s.Unalias(alias); subject != alias {
+			aliases[subject] = append(aliases[subject], alias)
+		}
+	}
+	return aliases
+}
+
+// WithMode returns the sorted subjects and scopes with a prefix that have their own mode.
+func (s *State) WithMode(prefix string) []string { return withPrefix(s, s.modes, prefix) }
+
+func withPrefix[T any](s *State, settings map[string]T, prefix string) (subjects []string) {
+	s.mu.RLock()
+	for subject := range settings {
+		if hasPrefix(subject, prefix) {
+			subjects = append(subjects, subject)
+		}
+	}
+	s.mu.RUnlock()
+	slices.Sort(subjects)
+	return subjects
+}
+
 // SetConfig decides on new values for the fields that `update` has. The subject need not exist.
 func (s *State) SetConfig(subject string, update Config) (Change, error) {
 	update.Level, update.Policy = Level(strings.ToUpper(string(update.Level))), strings.ToUpper(update.Policy)

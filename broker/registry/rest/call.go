@@ -75,12 +75,27 @@ func (c *call) filter() registry.Filter {
 	return registry.Live
 }
 
-// page applies offset and limit. Its result is never nil, which would be null in JSON.
+// checkQuery refuses what no route can do, before anything changes.
+func (c *call) checkQuery() error {
+	for _, name := range []string{"offset", "limit"} {
+		if text := c.query.Get(name); text != "" {
+			if _, err := strconv.Atoi(text); err != nil {
+				return registry.Errorf(http.StatusBadRequest, "The parameter %s is %.40q: send a whole number", name, text)
+			}
+		}
+	}
+	if strings.EqualFold(c.query.Get("format"), "logical") {
+		return registry.Errorf(registry.NotPermitted, "This registry does not support format=logical: use Avro, Protobuf or JSON Schema")
+	}
+	return nil
+}
+
+// page applies offset and limit; the limit 0 is none. Its result is never nil, which would be null in JSON.
 func page[T any](c *call, list []T) []T {
 	if offset, err := strconv.Atoi(c.query.Get("offset")); err == nil && offset > 0 {
 		list = list[min(offset, len(list)):]
 	}
-	if limit, err := strconv.Atoi(c.query.Get("limit")); err == nil && limit >= 0 {
+	if limit, err := strconv.Atoi(c.query.Get("limit")); err == nil && limit > 0 {
 		list = list[:min(limit, len(list))]
 	}
 	if list == nil {
@@ -169,20 +184,4 @@ func write[T any](c *call, decide func(*registry.State) (T, registry.Change, err
 		return change, err
 	})
 	return result, err
-}
-
-// formatted applies the parameter `format`. Other formats than "serialized", and malformed schemas, get the stored text.
-func (c *call) formatted(s *registry.State, e registry.Entry) (registry.Entry, error) {
-	if e.Type != "PROTOBUF" || c.query.Get("format") != "serialized" {
-		return e, nil
-	}
-	out := e
-	_, err := c.slowly(func() (any, error) {
-		if p, err := s.Parsed(e); err == nil {
-			out.Stored = &registry.Stored{GUID: e.GUID, Content: e.Content}
-			out.Text = p.Serialized()
-		}
-		return nil, nil
-	})
-	return out, err
 }

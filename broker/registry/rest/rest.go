@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// ContentType is the type of all responses.
+	// ContentType is the type of a response, unless the caller of the Handler has set another.
 	ContentType = "application/vnd.schemaregistry.v1+json"
 	// MaxBody is the maximum size in bytes of the body of a request.
 	MaxBody = 2 << 20
@@ -114,7 +114,12 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 type plain string
 
 // entries is a result that can be as large as the registry, so it is not encoded at once.
-type entries []registry.Entry
+type entries []listed
+
+type listed struct {
+	registry.Entry
+	Aliases []string `json:"aliases,omitempty"`
+}
 
 func (list entries) stream(w http.ResponseWriter) {
 	setType(w.Header())
@@ -165,6 +170,8 @@ func respond(w http.ResponseWriter, status int, body []byte) {
 }
 
 func setType(h http.Header) {
-	h["Content-Type"] = []string{ContentType}
+	if h["Content-Type"] == nil {
+		h["Content-Type"] = []string{ContentType}
+	}
 	h["X-Content-Type-Options"] = []string{"nosniff"} // a schema is a user's text, and the console has the same origin
 }

@@ -99,6 +99,9 @@ func (c *call) serve(w http.ResponseWriter) (any, error) {
 		if err := c.readBody(w); err != nil {
 			return nil, err
 		}
+		if err := c.checkQuery(); err != nil {
+			return nil, err
+		}
 		return r.serve(c)
 	}
 	if len(allowed) == 0 {

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -138,16 +139,39 @@ func (c *call) listSchemas() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var all []registry.Entry
-	f, latestOnly := c.filter(), c.flag("latestOnly")
-	for _, subject := range c.visible(s, "", registry.WithDeleted) {
+	// No subject has an association, so a filter for them finds only the subjects without one.
+	if (c.query.Has("resourceType") || c.query.Has("associationType") || c.query.Has("lifecycle")) &&
+		!slices.ContainsFunc(c.query["lifecycle"], func(l string) bool { return strings.EqualFold(l, "NONE") }) {
+		return entries{}, nil
+	}
+	aliases := make(map[string][]string)
+	if c.flag("aliases") {
+		for subject, names := range s.Aliases(c.prefix("")) {
+			if names = c.visible(names); len(names) > 0 {
+				aliases[subject] = names
+			}
+		}
+	}
+	subjects := slices.AppendSeq(s.Subjects(c.prefix(""), registry.WithDeleted), maps.Keys(aliases))
+	slices.Sort(subjects)
+	var all entries
+	f, latestOnly, ruleType := c.filter(), c.flag("latestOnly"), c.query.Get("ruleType")
+	for _, subject := range c.visible(slices.Compact(subjects)) {
 		versions, _ := s.Versions(subject, f)
 		if latestOnly && len(versions) > 0 {
 			versions = versions[len(versions)-1:]
 		}
-		all = append(all, versions...)
+		for _, e := range versions {
+			if ruleType == "" || hasRule(e.RuleSet, ruleType) {
+				all = append(all, listed{e, aliases[subject]})
+			}
+		}
 	}
 	return entries(page(c, all)), nil
+}
+
+func hasRule(s *registry.RuleSet, ruleType string) bool {
+	return s != nil && slices.ContainsFunc(slices.Concat(s.Migration, s.Domain, s.Encoding), func(r registry.Rule) bool { return r.Type == ruleType })
 }
 
 // listContexts leaves out a context that has subjects, if the caller may read none of them.

@@ -73,7 +73,7 @@ func (c *call) deleteConfig() (any, error) {
 }
 
 type modeBody struct {
-	Mode registry.Mode `json:"mode"`
+	Mode registry.Mode `json:"mode,omitempty"`
 }
 
 func (c *call) getMode() (any, error) {
@@ -110,6 +110,27 @@ func (c *call) deleteMode() (any, error) {
 	}
 	return write(c, func(s *registry.State) (modeBody, registry.Change, error) {
 		mode, change, err := s.DeleteMode(c.named())
+		if c.flag("recursive") {
+			err = nil // it need not have a mode itself
+			if registry.IsScope(c.named()) {
+				change, err = c.deleteModesIn(s, c.named())
+			}
+		}
 		return modeBody{mode}, change, err
 	})
+}
+
+// deleteModesIn decides on the removal of the modes of a context and all its subjects.
+func (c *call) deleteModesIn(s *registry.State, scope string) (all registry.Change, _ error) {
+	for _, subject := range s.WithMode(scope) {
+		_, change, err := s.DeleteMode(subject)
+		if err == nil && subject != scope {
+			err = c.need(Configure, subject)
+		}
+		if err != nil {
+			return registry.Change{}, err
+		}
+		all.Records = append(all.Records, change.Records...)
+	}
+	return all, nil
 }

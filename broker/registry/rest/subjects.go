@@ -7,15 +7,20 @@ import (
 	"blumfeld/schema/registry"
 )
 
-// visible returns the subjects with the prefix in the request that the caller may read.
-func (c *call) visible(s *registry.State, prefix string, f registry.Filter) []string {
+// prefix returns the prefix of subjects in the request, or else the given one.
+func (c *call) prefix(prefix string) string {
 	if c.query.Has("subjectPrefix") || c.context != registry.DefaultContext {
 		prefix = c.query.Get("subjectPrefix")
 	}
 	if c.context != registry.DefaultContext && prefix == registry.AllContexts {
 		prefix = ""
 	}
-	return slices.DeleteFunc(s.Subjects(registry.Qualify(c.context, prefix), f), func(subject string) bool { return !c.may(Read, subject) })
+	return registry.Qualify(c.context, prefix)
+}
+
+// visible keeps the subjects that the caller may read.
+func (c *call) visible(subjects []string) []string {
+	return slices.DeleteFunc(subjects, func(subject string) bool { return !c.may(Read, subject) })
 }
 
 func (c *call) listSubjects() (any, error) {
@@ -23,7 +28,7 @@ func (c *call) listSubjects() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return page(c, c.visible(s, registry.AllContexts, c.filter())), nil
+	return page(c, c.visible(s.Subjects(c.prefix(registry.AllContexts), c.filter()))), nil
 }
 
 func (c *call) listVersions() (any, error) {
@@ -32,9 +37,15 @@ func (c *call) listVersions() (any, error) {
 		return nil, err
 	}
 	versions, err := s.Versions(subject, min(c.filter(), registry.WithDeleted))
+	negative := c.flag("deletedAsNegative")
+	if negative && err == nil {
+		versions, err = s.Versions(subject, registry.WithDeleted)
+	}
 	var numbers []int
 	for _, e := range versions {
-		if c.filter().Accepts(&e) {
+		if negative && e.Deleted {
+			numbers = append(numbers, -e.Version)
+		} else if negative || c.filter().Accepts(&e) {
 			numbers = append(numbers, e.Version)
 		}
 	}
@@ -170,10 +181,20 @@ func (c *call) register() (any, error) {
 		}
 		var ok bool
 		if e, ok = s.Registered(subject, r); !ok {
+			if r.Force = c.flag("force"); r.Force { // it has the effect of the level NONE
+				if err := c.need(Configure, subject); err != nil {
+					return nil, err
+				}
+			}
 			decide = func(s *registry.State, floor registry.Floor) (change registry.Change, err error) {
 				r.Stop = c.stopAfter(maxComparing) // the wait for other writes does not count
-				e, change, err = s.Register(subject, r, floor)
-				return change, err
+				if e, change, err = s.Register(subject, r, floor); err == nil {
+					err = c.mayFormat(s, e) // a refusal must come before the change
+				}
+				if err != nil {
+					return registry.Change{}, err
+				}
+				return change, nil
 			}
 		}
 		state = s
