@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.apache.flink.avro.registry.confluent.shaded.io.confluent.kafka.schemaregistry.avro.AvroSchema;
 import org.apache.flink.avro.shaded.org.apache.avro.AvroRuntimeException;
 import org.apache.flink.avro.shaded.org.apache.avro.Schema;
@@ -27,8 +28,8 @@ public final class Reference {
       AvroSchema b = parse(columns[2], columns[3], false);
       String validity = (a != null) + " " + (b != null);
       out.println(a == null || b == null ? validity : String.join("\t", validity, a.canonicalString(), b.canonicalString(),
-          normalized(columns[0], columns[1]), normalized(columns[2], columns[3]), a.rawSchema().toString(), "" + a.deepEquals(b),
-          rules(a, b), rules(b, a)));
+          normalized(columns[0], columns[1]), normalized(columns[2], columns[3]), a.rawSchema().toString(),
+          "" + equal(a.rawSchema(), b.rawSchema(), new HashSet<>()), rules(a, b), rules(b, a)));
     }
     out.flush();
   }
@@ -46,26 +47,42 @@ public final class Reference {
     }
   }
 
+  /** Asks the client at each level, because this version overlooks docs and aliases inside of arrays and maps. */
+  private static boolean equal(Schema a, Schema b, Set<String> seen) {
+    if (!new AvroSchema(a).equals(new AvroSchema(b))) {
+      return false;
+    }
+    if (a.getType() == Schema.Type.RECORD && !seen.add(a.getFullName())) {
+      return true;
+    }
+    return IntStream.range(0, parts(a).size()).allMatch(i -> equal(parts(a).get(i), parts(b).get(i), seen));
+  }
+
+  private static List<Schema> parts(Schema schema) {
+    return switch (schema.getType()) {
+      case ARRAY -> List.of(schema.getElementType());
+      case MAP -> List.of(schema.getValueType());
+      case UNION -> schema.getTypes();
+      case RECORD -> schema.getFields().stream().map(Schema.Field::schema).toList();
+      default -> List.of();
+    };
+  }
+
   /** Removes the defaults that Avro calls invalid, because SchemaCompatibility would count on them. */
   private static void dropInvalidDefaults(Schema schema, Set<String> seen) {
-    switch (schema.getType()) {
-      case ARRAY -> dropInvalidDefaults(schema.getElementType(), seen);
-      case MAP -> dropInvalidDefaults(schema.getValueType(), seen);
-      case UNION -> schema.getTypes().forEach(branch -> dropInvalidDefaults(branch, seen));
-      case RECORD -> {
-        if (seen.add(schema.getFullName())) {
-          for (Schema.Field field : schema.getFields()) {
-            try {
-              Accessor.createField(field.name(), field.schema(), null, Accessor.defaultValue(field), true, field.order());
-            } catch (AvroRuntimeException e) {
-              dropDefault(field);
-            }
-            dropInvalidDefaults(field.schema(), seen);
-          }
+    if (schema.getType() == Schema.Type.RECORD) {
+      if (!seen.add(schema.getFullName())) {
+        return;
+      }
+      for (Schema.Field field : schema.getFields()) {
+        try {
+          Accessor.createField(field.name(), field.schema(), null, Accessor.defaultValue(field), true, field.order());
+        } catch (AvroRuntimeException e) {
+          dropDefault(field);
         }
       }
-      default -> { }
     }
+    parts(schema).forEach(part -> dropInvalidDefaults(part, seen));
   }
 
   private static void dropDefault(Schema.Field field) {
