@@ -41,6 +41,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	site.checkAnnounced(ctx, n.Network, n.Logger)
 	deps := n.brokerDeps(brokers, p, c)
 	schemas := n.addRegistry(deps, brokers)
+	n.certificates.Apply(live.Apply(n.controller.Image())) // the pages must know which listeners ask for certificates
 	s := n.newServer(deps, func(s *server.Server) http.Handler {
 		return n.pages(s, site, p.set, n.brokerMetrics(p.set, c, brokers), schemas)
 	})

@@ -76,7 +76,7 @@ func (n *node) pages(s *server.Server, site site, set *replica.Set, measured *me
 func (n *node) webListeners() map[string]web.Listener {
 	all := make(map[string]web.Listener)
 	for _, l := range slices.Concat(n.configured.Bound, n.configured.Controller) {
-		w := web.Listener{TLS: l.HasTLS(), Certificates: l.HasTLS() && n.Values.ClientAuth(l) != tls.NoClientCert}
+		w := web.Listener{TLS: l.HasTLS(), Certificates: l.HasTLS() && n.certificates.Sources[l.Name].Server().ClientAuth != tls.NoClientCert}
 		if l.HasSASL() {
 			w.Users = n.doors[l.Name]
 		}

@@ -83,8 +83,15 @@ func listenerAt(listeners []config.Listener, address string) config.Listener {
 // ask begins with the protocol of l, so that the node's log stays quiet. If the configuration knows of no security, but the node ends the
 // connection, ask tries the other protocols.
 func ask(ctx context.Context, dialer peer.Dialer, v config.Values, l config.Listener, address string, nodeID int32) error {
+	required := v.ClientAuth(l) == tls.RequireAndVerifyClientCert
 	if l.HasTLS() {
-		return askReadiness(ctx, withTLS(dialer, v, l), address)
+		err := askReadiness(ctx, withTLS(dialer, v, l, required), address)
+		if err != nil && !required && !errors.As(err, new(notReady)) { // a dynamic setting can require a certificate
+			if again := askReadiness(ctx, withTLS(dialer, v, l, true), address); again == nil || errors.As(again, new(notReady)) {
+				return again
+			}
+		}
+		return err
 	}
 	if l.HasSASL() {
 		return askReadiness(ctx, dialer, address)
@@ -96,7 +103,7 @@ func ask(ctx context.Context, dialer peer.Dialer, v config.Values, l config.List
 	if errors.Is(err, errNotAdmitted) || errors.Is(err, syscall.ECONNREFUSED) || ctx.Err() != nil {
 		return err
 	}
-	for _, d := range []peer.Dialer{withTLS(dialer, v, l), dialer} {
+	for _, d := range []peer.Dialer{withTLS(dialer, v, l, required), dialer} {
 		answer := askReadiness(ctx, d, address)
 		if alert, ok := errors.AsType[*net.OpError](answer); answer == nil || errors.As(answer, new(notReady)) || ok && alert.Op == "remote error" {
 			return answer
@@ -107,10 +114,10 @@ func ask(ctx context.Context, dialer peer.Dialer, v config.Values, l config.List
 
 // withTLS returns a dialer that accepts every certificate: the check sends no secret, and a certificate is seldom valid for localhost. It
 // reads the node's key store only if the listener requires a certificate.
-func withTLS(dialer peer.Dialer, v config.Values, l config.Listener) peer.Dialer {
+func withTLS(dialer peer.Dialer, v config.Values, l config.Listener, required bool) peer.Dialer {
 	dialer.Security = &peer.Security{TLS: func() (settings *tls.Config, err error) {
 		settings = new(tls.Config)
-		if v.ClientAuth(l) == tls.RequireAndVerifyClientCert {
+		if required {
 			if settings, err = v.ForListener(l.Name).TLS().Client(); err != nil {
 				return nil, err
 			}
