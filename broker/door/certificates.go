@@ -17,6 +17,7 @@ type Certificates struct {
 	// Sources has them by the name of the listener.
 	Sources   map[string]*certs.Source
 	listeners config.Listeners
+	static    config.Values
 	logger    *slog.Logger
 	state     *atomic.Pointer[tlsState]
 }
@@ -37,7 +38,7 @@ func sameButStores(a, b certs.Settings) bool { return reflect.DeepEqual(withStor
 
 // NewCertificates reads the stores.
 func NewCertificates(v config.Values, listeners config.Listeners, now func() time.Time, logger *slog.Logger) (Certificates, error) {
-	c := Certificates{make(map[string]*certs.Source), listeners, logger, new(atomic.Pointer[tlsState])}
+	c := Certificates{make(map[string]*certs.Source), listeners, v, logger, new(atomic.Pointer[tlsState])}
 	c.state.Store(&tlsState{started: c.settings(v)})
 	for name, settings := range c.state.Load().started {
 		source, err := certs.NewSource(settings, now, logger.With("listener", name))
@@ -98,9 +99,12 @@ func (c Certificates) settings(v config.Values) map[string]certs.Settings {
 		if _, done := all[l.Name]; done || !l.HasTLS() {
 			continue
 		}
-		own := v.ForListener(l.Name)
+		own, auth := v.ForListener(l.Name), v.ClientAuth(l)
+		if i < len(c.listeners.Controller) { // without certificates the nodes would refuse each other, and no quorum could undo the setting
+			auth = max(auth, c.static.ClientAuth(l))
+		}
 		all[l.Name] = certs.Settings{
-			Config: own.TLS(), ClientAuth: v.ClientAuth(l), ClientOnly: i == len(open), BetweenNodes: l.Name == brokers.Name || l.Name == controllers.Name,
+			Config: own.TLS(), ClientAuth: auth, ClientOnly: i == len(open), BetweenNodes: l.Name == brokers.Name || l.Name == controllers.Name,
 			AllowDNChanges: config.SSLAllowDNChanges.Of(own), AllowSANChanges: config.SSLAllowSANChanges.Of(own),
 		}
 	}

@@ -58,3 +58,29 @@ func TestOnlyStoresChangeBeforeARestart(t *testing.T) {
 		t.Error("a setting is accepted that the next start cannot use")
 	}
 }
+
+func TestControllerListenerKeepsAskingForCertificates(t *testing.T) {
+	own, err := certs.NewAuthority("broker", time.Now(), time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	v, _, err := config.Parse(config.Properties{
+		"node.id": "1", "process.roles": "broker,controller", "controller.quorum.voters": "1@a:9094,2@b:9094,3@c:9094", "controller.listener.names": "CONTROLLER",
+		"listeners": "SSL://a:9093,CONTROLLER://a:9094", "listener.security.protocol.map": "SSL:SSL,CONTROLLER:SSL", "inter.broker.listener.name": "SSL",
+		"ssl.client.auth": "required", "ssl.keystore.key": own.KeyPEM(), "ssl.keystore.certificate.chain": own.CertificatePEM(),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	listeners, _ := v.Listeners() // Parse has checked them
+	c, err := NewCertificates(v, listeners, time.Now, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Apply(v.With(map[string]string{"ssl.client.auth": "none"}, nil))
+	for name, want := range map[string]tls.ClientAuthType{"SSL": tls.NoClientCert, "CONTROLLER": tls.RequireAndVerifyClientCert} {
+		if got := c.Sources[name].Server().ClientAuth; got != want {
+			t.Errorf("%s has %v, want %v", name, got, want)
+		}
+	}
+}
