@@ -142,7 +142,7 @@ func (c Config) runNode(ctx context.Context, begun time.Time) error {
 		n.parts.push(func() { c.storePause(p) }) // first no more requests arrive
 	}
 	if c.Removed != nil && errors.Is(errors.Join(context.Cause(running), err), cluster.ErrRemoved) {
-		c.Removed()
+		n.parts.push(c.Removed) // after the last call of OtherBrokers, which could write a deleted file again
 	}
 	switch {
 	case context.Cause(running) == errRemoved:

@@ -27,6 +27,9 @@ func (s *Site) loadPassword() error {
 		if err := s.write(newAdminFile, ""); err != nil {
 			return err
 		}
+		if exists(s.path(removedFile)) { // this start will probably fail, and must leave the cluster's ca.pem
+			return nil
+		}
 		return s.writeFirstClientFiles()
 	}
 	if err != nil {

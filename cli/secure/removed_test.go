@@ -28,3 +28,15 @@ func TestRemovedNodeKeepsNoSecret(t *testing.T) {
 		t.Error("the data opens without --secure")
 	}
 }
+
+// A service manager starts a removed node again.
+func TestRemovedNodeKeepsTheClustersCertificate(t *testing.T) {
+	p := config.Properties{"log.dirs": t.TempDir()}
+	s := open(t, p)
+	s.giveUp()
+	s.Close()
+	open(t, p).giveUp()
+	if got, err := os.ReadFile(s.CAFile()); string(got) != s.authority.CertificatePEM() {
+		t.Errorf("ca.pem has another authority, or the error %v", err)
+	}
+}
