@@ -46,7 +46,7 @@ func (r protoReader) wellKnown(m *protoType, name string, fields []protoValue, d
 	}
 	switch name {
 	case "Struct", "Value", "ListValue":
-		return r.structure(name, fields, depth)
+		return r.structure(m, name, fields, depth)
 	case "Timestamp":
 		return r.timestamp(last(0).integer(), last(1).integer())
 	case "Duration":
@@ -142,15 +142,15 @@ func (r protoReader) typed(name []byte, m *protoType, b []byte, depth int) error
 }
 
 // structure writes a Struct, a Value or a ListValue as the JSON for which it stands.
-func (r protoReader) structure(name string, fields []protoValue, depth int) error {
+func (r protoReader) structure(m *protoType, name string, fields []protoValue, depth int) error {
 	switch {
 	case r.structs == asFields:
 		return errNoForm
 	case r.structs == undecided:
 		r.structs = asJSON
 		start := len(r.JSON)
-		err := r.structure(name, fields, depth)
-		if err == nil && !r.Plain && readsAsFields(name, r.JSON[start:]) {
+		err := r.structure(m, name, fields, depth)
+		if err == nil && !r.Plain && r.readsAsFields(m, r.JSON[start:]) {
 			return errNoForm
 		}
 		return err
@@ -182,10 +182,10 @@ func (r protoReader) structure(name string, fields []protoValue, depth int) erro
 }
 
 // readsAsFields reports whether the encoder would mistake the JSON of a Struct or a Value for its fields.
-func readsAsFields(name string, json []byte) bool {
-	if !bytes.Contains(json, []byte(`_value":`)) {
+func (r protoReader) readsAsFields(m *protoType, json []byte) bool {
+	if !bytes.Contains(json, []byte(`_value":`)) && !bytes.Contains(json, []byte(`Value":`)) {
 		return false
 	}
 	value, bad := parseJSON(json)
-	return bad == nil && spellsFields(name, value)
+	return bad == nil && len(encoder{names: r.names}.byFields(m, value)) > 0
 }

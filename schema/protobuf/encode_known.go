@@ -27,33 +27,19 @@ const (
 
 func isStruct(name string) bool { return name == "Struct" || name == "Value" || name == "ListValue" }
 
-// spellsFields reports whether a value has exactly the form asFields, down to its leaves. All other JSON stands for itself.
-func spellsFields(name string, value any) bool {
+// byFields encodes a Struct, a Value or a ListValue in the form asFields. It returns nothing for the JSON that stands for itself: all that
+// does not fit this form, or gives no Value a kind, such as {"fields":{}}.
+func (e encoder) byFields(m *protoType, value any) []byte {
 	object, _ := value.(map[string]any)
-	if len(object) != 1 {
-		return false
+	if members, ok := object["fields"].(map[string]any); ok && !slices.ContainsFunc(slices.Collect(maps.Values(members)), func(member any) bool {
+		kinds, _ := member.(map[string]any)
+		return len(kinds) > 0
+	}) {
+		return nil
 	}
-	all := func(values []any) bool {
-		return len(values) > 0 && !slices.ContainsFunc(values, func(v any) bool { return !spellsFields("Value", v) })
-	}
-	key := slices.Collect(maps.Keys(object))[0]
-	field := name + "." + key
-	switch v := object[key].(type) {
-	case map[string]any:
-		return field == "Struct.fields" && all(slices.Collect(maps.Values(v))) ||
-			field == "Value.struct_value" && (len(v) == 0 || spellsFields("Struct", v)) ||
-			field == "Value.list_value" && (len(v) == 0 || spellsFields("ListValue", v))
-	case []any:
-		return field == "ListValue.values" && all(v)
-	case string:
-		return field == "Value.string_value" || field == "Value.null_value" && v == "NULL_VALUE" ||
-			field == "Value.number_value" && (v == "NaN" || v == "+Inf" || v == "-Inf")
-	case json.Number:
-		return field == "Value.number_value" || field == "Value.null_value"
-	case bool:
-		return field == "Value.bool_value"
-	}
-	return false
+	e.structs = asFields
+	data, _ := e.fields(nil, m, value)
+	return data
 }
 
 func (f *protoField) takesNull() bool {
@@ -67,9 +53,10 @@ func (e encoder) wellKnown(b []byte, m *protoType, name string, value any) ([]by
 	switch {
 	case isStruct(name):
 		if e.structs == undecided {
-			if e.structs = asJSON; spellsFields(name, value) {
-				e.structs = asFields
+			if data := e.byFields(m, value); len(data) > 0 {
+				return append(b, data...), nil
 			}
+			e.structs = asJSON
 		}
 		if e.structs == asJSON && (name != "ListValue" || !isObject) {
 			value = structFields(name, value)

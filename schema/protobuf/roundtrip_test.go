@@ -68,7 +68,7 @@ func randomLike(g *rand.Rand, like protoreflect.Value, depth int) protoreflect.V
 	case []byte:
 		v = []byte(oneOf(g, "", "\x08\x01", "\x48\x01", "\xff"))
 	case string:
-		v = oneOf(g, "", "fields", "string_value", "bool_value", "@type", "NaN", "a,B", "é\n\"", "x/k.M", "x/google.protobuf.Duration")
+		v = oneOf(g, "", "fields", "string_value", "stringValue", "bool_value", "@type", "NaN", "a,B", "é\n\"", "x/k.M", "x/google.protobuf.Duration")
 	}
 	return protoreflect.ValueOf(v)
 }
@@ -95,7 +95,7 @@ func TestWellKnownTypesHaveTheirForms(t *testing.T) {
 	s, reference := mustParse(t, knownProto), compile(t, knownProto)
 	for _, text := range []string{
 		`{"took":"2s","mask":"a.fooBar,b","big":0}`, `{"took":"-0.000001s","mask":""}`, `{"took":"1000.500s"}`, `{"s":{},"v":null,"l":[]}`,
-		`{"s":{"fields":{}}}`, `{"s":{"fields":{"a":{}}}}`, `{"s":{"fields":null},"v":{"stringValue":"a"}}`, `{"s":{"a":[1,null,{"b":true}]}}`,
+		`{"s":{"fields":{}}}`, `{"s":{"fields":{"a":{}}}}`, `{"s":{"fields":null},"v":{"stringValue":null}}`, `{"s":{"a":[1,null,{"b":true}]}}`,
 		`{"any":{"@type":"x/k.M","text":"a"}}`, `{"any":{"@type":"x/k.M"}}`, `{"any":{"@type":"x/google.protobuf.Duration","value":"1s"}}`,
 	} {
 		want, got := dynamicpb.NewMessage(reference.Messages().Get(0)), dynamicpb.NewMessage(reference.Messages().Get(0))
@@ -115,6 +115,8 @@ func TestJSONComesBackAs(t *testing.T) {
 		{knownProto, `{"took":{"seconds":2},"s":{"fields":{"a":{"list_value":{}}}},"l":{},"big":{}}`, `{"took":"2s","s":{"a":[]},"big":0,"l":[]}`},
 		{knownProto, `{"at":"2026-01-31 15:00:00+0100"}`, `{"at":"2026-01-31T14:00:00Z"}`},
 		{knownProto, lookalike, lookalike},
+		{knownProto, `{"s":{"fields":{"a":{"numberValue":"1"}}},"v":{"stringValue":"a"},"l":{"values":[{"boolValue":true}]}}`, `{"s":{"a":1},"v":"a","l":[true]}`},
+		{knownProto, `{"s":{"fields":{"a":{"bool_value":true},"b":{}}}}`, `{"s":{"a":true,"b":null}}`},
 		{events, `{"@type":"Closed","id":7}`, `{"@type":"e.Closed","id":7}`},
 		{events, `{"@type":"e.Closed","ok":true}`, `{"ok":true}`},
 		{events, `{"[e.y]":["a"],"[e.x]":1,"id":7}`, `{"id":7,"[e.x]":1,"[e.y]":["a"]}`},
