@@ -70,7 +70,9 @@ func (s Start) spans(ctx context.Context, t *topic, partitions []int32, until ad
 		if until.IsOffset {
 			at.end = min(at.end, until.Offset)
 		} else if offset, ok := later[p]; ok && offset >= 0 {
-			at.end = min(at.end, offset)
+			if at.end, err = firstSince(ctx, t, p, span{max(offset, at.next), at.end}, until.Time); err != nil {
+				return nil, err
+			}
 		}
 		switch {
 		case s.End, firsts[p] < 0:
@@ -83,6 +85,19 @@ func (s Start) spans(ctx context.Context, t *topic, partitions []int32, until ad
 		spans[p] = at
 	}
 	return spans, nil
+}
+
+// firstSince returns the offset of the first record that is not older than a time, or the end. The broker's answer is only where to begin:
+// it can be an aborted record, or the marker of a transaction with older records.
+func firstSince(ctx context.Context, t *topic, partition int32, s span, since time.Time) (int64, error) {
+	found := s.end
+	err := t.read(ctx, partition, s.next, s.end, func(r *kgo.Record) bool {
+		if r.Timestamp.UnixMilli() >= since.UnixMilli() {
+			found = r.Offset
+		}
+		return found == s.end
+	})
+	return found, err
 }
 
 // startOfLast returns the offset of the first of the last n records. That is end-n only if every offset has a record, which is not so

@@ -129,6 +129,32 @@ func TestConsumeEndsAfterTransactions(t *testing.T) {
 	})
 }
 
+// The marker of a transaction has the time of the broker, however old its records are.
+func TestOnlyPrintableRecordsEndATimeRange(t *testing.T) {
+	each(t, func(t *testing.T, c *target) {
+		topic := c.recordsTopic("backfill", 1)
+		writer := c.writer(topic, kgo.TransactionalID(c.name("backfill")))
+		records := valuesIn(0, "a aborted b c")
+		for i, hours := range []time.Duration{5, 1, 4, 1} {
+			records[i].Timestamp = time.Now().Add(-hours * time.Hour)
+			wait.For(t, writer.BeginTransaction)
+			c.writeWith(writer, records[i])
+			if err := writer.EndTransaction(t.Context(), i != 1); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.until([]string{"consume", topic, "-e"}, `\Aa\nb\nc\n\z`)
+		for flags, want := range map[string]string{
+			"--until 2h": "a b", "--until 30m": "a b c", "--until 2h --last 1": "b", "--until 2h --uncommitted": "a", "--from 3 --until 2h --uncommitted": "b",
+		} {
+			c.consumes(topic, flags, want)
+		}
+		group := " -g " + c.name("backfill")
+		c.consumes(topic, "--until 2h"+group, "a b")
+		c.consumes(topic, "-e"+group, "c")
+	})
+}
+
 func TestLastRecordsAfterCompaction(t *testing.T) {
 	eachOwn(t, func(t *testing.T, c *target) {
 		topic := c.recordsTopic("compacted", 1, "cleanup.policy=compact", "segment.ms=1000", "min.cleanable.dirty.ratio=0")
@@ -137,6 +163,8 @@ func TestLastRecordsAfterCompaction(t *testing.T) {
 		c.runAs(pipes("d:1\n"), "produce", topic, "-K:").want(0) // begins a segment, so that the first one is compacted
 		wait.Pass(time.Minute)
 		c.until([]string{"consume", topic, "-e", "-K:", "--last", "3"}, `\Ab:1\nc:new\nd:1\n\z`)
+		c.consumes(topic, "-K: --until 10 -g gap", "a:1 b:1")
+		c.consumes(topic, "-K: -e -g gap", "c:new d:1")
 	})
 }
 
