@@ -22,6 +22,7 @@ func (p *pattern) Set(text string) error {
 
 // matches treats a leading _ as a shell treats a dot, so that * spares topics such as _schemas.
 func (p *pattern) matches(name string) bool {
-	ok, _ := path.Match(p.String(), name)
+	// A shell's [!p] means all but p. Go would take it for ! or p.
+	ok, _ := path.Match(strings.ReplaceAll(p.String(), "[!", "[^"), name)
 	return ok && strings.HasPrefix(name, "_") == strings.HasPrefix(p.String(), "_")
 }

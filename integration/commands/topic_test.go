@@ -222,6 +222,7 @@ func TestTopicPatterns(t *testing.T) {
 		c.run("topic", "list", "--match", "test-*").want(0, `\ANAME.*\ntest-1 .*\ntest-2 .*\n\z`)
 		c.run("topic", "list", "--match", "test").want(0, `No topic matches`)
 		c.run("topic", "delete", "--match", "test-*").want(call.Usage, `^test-2 `, `--yes`)
+		c.run("topic", "list", "--match", "[!t]*").want(0, `\ANAME.*\nlatest-1 .*\n\z`)
 		c.run("topic", "delete", "--match", "", "-y").want(call.Usage)
 		c.run("topic", "delete", "--match", "[", "-y").want(call.Usage)
 		c.run("topic", "delete", "--match", "test-1", "test-2", "-y").want(call.Usage, `in quotes`)
