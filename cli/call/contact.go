@@ -12,10 +12,16 @@ import (
 	"blumfeld/internal/background"
 )
 
+// greetingTime is how long a port may be silent before a command asks what it is.
+const greetingTime = 500 * time.Millisecond
+
 // contact follows the connections of a command until the first answer. It is a hook of kgo.
 type contact struct {
 	connected atomic.Bool   // a port has accepted a connection
+	asked     atomic.Bool   // kgo has sent a request
+	greeted   atomic.Bool   // a broker has answered anything
 	answered  atomic.Bool   // a broker has answered more than the handshake
+	served    atomic.Bool   // see FoundRegistry
 	broken    chan struct{} // a connection has failed before that, without a reason
 }
 
@@ -23,7 +29,14 @@ func (t *contact) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.C
 	t.note(err)
 }
 
+func (t *contact) OnBrokerWrite(kgo.BrokerMetadata, int16, int, time.Duration, time.Duration, error) {
+	t.asked.Store(true)
+}
+
 func (t *contact) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e kgo.BrokerE2E) {
+	if e.Err() == nil {
+		t.greeted.Store(true)
+	}
 	if k := kmsg.Key(key); e.Err() == nil && k != kmsg.ApiVersions && k != kmsg.SASLHandshake && k != kmsg.SASLAuthenticate {
 		t.answered.Store(true)
 	}
@@ -39,7 +52,12 @@ func (t *contact) note(err error) {
 	}
 }
 
-func (t *contact) doubtful() bool { return t.connected.Load() && !t.answered.Load() }
+func (t *contact) doubtful() bool {
+	return t.connected.Load() && !t.answered.Load() && (t.asked.Load() || !t.served.Load())
+}
+
+// FoundRegistry notes that a seed has answered as a schema registry. If the command needs no more, the port need not be that of a broker.
+func (c *Call) FoundRegistry() { c.contact.served.Store(true) }
 
 // runWatched ends a command as soon as there is proof that it does not fit its brokers. kgo would try until the timeout, and then guess.
 // A command that gets its answers opens no further connection.
@@ -49,12 +67,8 @@ func (c *Call) runWatched(ctx context.Context, run func(context.Context) error) 
 	c.contact.broken = make(chan struct{}, 1)
 	var proof *Error
 	stop := background.Go(func(watching context.Context) {
-		select {
-		case <-c.contact.broken:
-			if proof = c.findMismatch(watching); proof != nil {
-				cancel()
-			}
-		case <-watching.Done():
+		if proof = c.watch(watching); proof != nil {
+			cancel()
 		}
 	})
 	err := run(running)
@@ -68,4 +82,21 @@ func (c *Call) runWatched(ctx context.Context, run func(context.Context) error) 
 		return proof
 	}
 	return err
+}
+
+// watch looks for a mismatch once after a silence, and once after a broken connection.
+func (c *Call) watch(ctx context.Context) (proof *Error) {
+	for silence := time.After(greetingTime); proof == nil; {
+		select {
+		case <-silence:
+			if c.contact.asked.Load() && !c.contact.greeted.Load() {
+				proof = c.findMismatch(ctx)
+			}
+		case <-c.contact.broken:
+			return c.findMismatch(ctx)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	return proof
 }

@@ -95,7 +95,8 @@ var errNoKafka = errors.New("is no Kafka broker")
 
 // ask sends a request of a version without tags, and reads its small response.
 func ask(ctx context.Context, conn net.Conn, in kmsg.Request, out kmsg.Response) error {
-	const correlationID, maxSize, tlsAlert = 1, 64 << 10, 21
+	const correlationID = 0x0d0a0d0a // two ends of a line, without which a web server would not answer
+	const maxSize, tlsAlert = 64 << 10, 21
 	defer context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })()
 	if _, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("blumfeld")).AppendRequest(nil, in, correlationID)); err != nil {
 		return err

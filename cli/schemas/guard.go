@@ -73,6 +73,7 @@ func (g *guard) send(r *http.Request) (*http.Response, error) {
 				return nil, errAbsent
 			}
 			g.expected = true
+			g.call.FoundRegistry()
 			return response, nil
 		}
 		if _, early := errors.AsType[notEntered](err); early || ctx.Err() != nil || call.IsDenied(err) {

@@ -3,11 +3,14 @@
 package commands
 
 import (
+	"bufio"
 	"context"
 	"io"
 	"net"
+	"net/http"
 	"os"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -74,6 +77,31 @@ func TestHopelessCommandsFailAtOnce(t *testing.T) {
 		}
 		c.do("schema list -b 10.0.0.1:9094").want(call.Unreachable, `needs TLS`)
 		resets.do("topic list -b 10.0.0.1:9094,10.0.0.1:9092").want(0)
+	})
+}
+
+// A web server is silent until it has a whole line.
+func TestPortOfARegistry(t *testing.T) {
+	own(t, true, func(t *testing.T, c *target) {
+		var serving sync.WaitGroup
+		defer serving.Wait()
+		web := *c
+		web.dial = func(context.Context, string, string) (net.Conn, error) {
+			client, server := net.Pipe()
+			serving.Go(func() {
+				defer server.Close()
+				http.ReadRequest(bufio.NewReader(server))
+				io.WriteString(server, "HTTP/1.1 422 Refused\r\nContent-Type: application/vnd.schemaregistry.v1+json\r\n\r\n"+
+					`{"error_code":42205,"message":"not today"}`)
+			})
+			return client, nil
+		}
+		for command, cause := range map[string]string{"topic list": `is no Kafka broker`, "consume t": `is no Kafka broker`, "schema list": `not today`} {
+			began := time.Now() // fake time
+			if err := web.do(command).check(call.Failed, cause); err != nil || time.Since(began) > time.Second {
+				t.Errorf("%s, after %v: %v", command, time.Since(began), err)
+			}
+		}
 	})
 }
 
