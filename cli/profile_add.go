@@ -103,14 +103,14 @@ func (n *newProfile) gather() (config.Properties, error) {
 	if p["bootstrap.servers"] = cmp.Or(n.brokers, p["bootstrap.servers"]); p["bootstrap.servers"] == "" {
 		return nil, errors.New("a profile needs its brokers: add -b HOST:PORT")
 	}
-	for _, key := range []string{"ssl.keystore.location", "ssl.truststore.location"} {
+	for _, key := range []string{config.SSLKeystoreLocation.Name(), config.SSLTruststoreLocation.Name()} {
 		if path := strings.TrimSpace(p[key]); path != "" && !strings.Contains(path, "${") {
 			if p[key], err = filepath.Abs(path); err != nil {
 				return nil, err
 			}
 		}
 	}
-	if err := clientfile.CopyTrust(p, config.Properties{"ssl.truststore.location": n.ca}); err != nil {
+	if err := clientfile.CopyTrust(p, config.Properties{config.SSLTruststoreLocation.Name(): n.ca}); err != nil {
 		return nil, fmt.Errorf("--ca %s: %w", n.ca, err)
 	}
 	transport, hasLogin := strings.CutPrefix(strings.ToUpper(strings.TrimSpace(p["security.protocol"])), "SASL_")

@@ -193,7 +193,8 @@ func (o *owner) change(ctx context.Context, c *call.Call, a *admin.Client, op km
 
 // confirmRetention asks before a change that can make the brokers delete records, as `topic alter` does for one topic.
 func confirmRetention(ctx context.Context, c *call.Call, r admin.Resource, verb, name string, args []string) error {
-	keys := []string{"log.retention.ms", "log.retention.bytes", "log.cleanup.policy", "log.cleaner.delete.retention.ms", "log.cleaner.min.compaction.lag.ms"}
+	keys := []string{config.LogRetentionMs.Name(), config.LogRetentionBytes.Name(), config.LogCleanupPolicy.Name(),
+		config.LogCleanerDeleteRetentionMs.Name(), config.LogCleanerMinCompactionLagMs.Name()}
 	risky := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { // the others can have a password
 		key, _, _ := strings.Cut(arg, "=")
 		return !slices.Contains(keys, key)

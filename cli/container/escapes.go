@@ -55,7 +55,7 @@ func worksLiterally(key, value string) bool {
 		return true
 	}
 	switch {
-	case !known, strings.Contains(key, "log.dir"):
+	case !known, strings.Contains(key, config.LogDir.Name()):
 		return true
 	case d.Type == config.String && regexp.MustCompile(`^\s*(https?|file)\\:`).MatchString(value):
 		return false

@@ -146,18 +146,18 @@ func shortening(before admin.Settings, changes []admin.Change) (keys []string) {
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c admin.Change) bool { return c.Value == nil && !c.Old.Own }) // no effect
 	deletes, compacts := before.HasPolicy("delete"), before.HasPolicy("compact")
 	for _, c := range changes {
-		if c.Old.Name == "cleanup.policy" {
+		if c.Old.Name == config.TopicCleanupPolicy.Name() {
 			deletes, compacts = c.Value == nil || strings.Contains(*c.Value, "delete"), c.Value == nil || strings.Contains(*c.Value, "compact")
 		}
 	}
 	for _, c := range changes {
 		shortens := false
 		switch c.Old.Name {
-		case "cleanup.policy":
+		case config.TopicCleanupPolicy.Name():
 			shortens = deletes && !before.HasPolicy("delete") || compacts && !before.HasPolicy("compact")
-		case "retention.ms", "retention.bytes":
+		case config.TopicRetentionMs.Name(), config.TopicRetentionBytes.Name():
 			shortens = deletes && lowers(c)
-		case "min.compaction.lag.ms", "delete.retention.ms":
+		case config.TopicMinCompactionLagMs.Name(), config.TopicDeleteRetentionMs.Name():
 			shortens = compacts && lowers(c)
 		}
 		if shortens {

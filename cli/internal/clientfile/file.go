@@ -68,7 +68,7 @@ func SetLogin(p config.Properties, mechanism, user, password string) error {
 	drop(p, "sasl.")
 	line := fmt.Sprintf("%s required username=%s password=%s;", module, jaas.Quote(user), jaas.Quote(password))
 	// JAAS drops this backslash, which hides the text from the config providers.
-	p["sasl.mechanism"], p["sasl.jaas.config"] = mechanism, strings.ReplaceAll(line, "${", `$\{`)
+	p["sasl.mechanism"], p[config.SASLJAASConfig.Name()] = mechanism, strings.ReplaceAll(line, "${", `$\{`)
 	return nil
 }
 
@@ -84,7 +84,7 @@ func CopyTrust(p, from config.Properties) error {
 		return err
 	}
 	drop(p, "ssl.truststore.")
-	p["ssl.truststore.type"], p["ssl.truststore.certificates"] = "PEM", text
+	p[config.SSLTruststoreType.Name()], p[config.SSLTruststoreCertificates.Name()] = "PEM", text
 	return nil
 }
 
