@@ -39,8 +39,11 @@ func (s *suite) administer(ctx context.Context, f format) (failed error) {
 	check("register", first, err, first.Version == 1 && first.Type == f.kind)
 	found, err := cl.LookupSchema(normalizing, subject, reordered)
 	check("look up another spelling", found, err, found.ID == first.ID)
-	_, err = cl.LookupSchema(ctx, subject, schema)
-	refused("look up without normalization", 40403, err)
+	if plain, err := cl.LookupSchema(ctx, subject, schema); f.kind == sr.TypeAvro { // the order of its properties never counts
+		check("look up without normalization", plain, err, plain.ID == first.ID)
+	} else {
+		refused("look up without normalization", 40403, err)
+	}
 	byID, err := cl.SchemaByID(ctx, first.ID)
 	check("by id", byID, err, byID.Schema == first.Schema.Schema)
 	byGUID, err := cl.SchemaByGUID(ctx, found.GUID)
