@@ -92,7 +92,9 @@ func (c *Client) Groups(ctx context.Context, names ...string) ([]*Group, error) 
 		if len(unlisted) == 0 {
 			return nil, errorf(kerr.GroupIDNotFound, "the group %q does not exist", name)
 		}
-		c.addGap(unlisted[0])
+		for _, gap := range unlisted { // Settle must see a coordinator that is loading, also beside a silent broker
+			c.addGap(gap)
+		}
 		return nil, errorf(nil, "it is unknown whether the group %q exists", name)
 	}
 	c.AddMembers(ctx, groups)

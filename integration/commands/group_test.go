@@ -212,15 +212,15 @@ func TestReadsWithASilentBroker(t *testing.T) {
 		c.until([]string{"group", "list"})
 		c.nodes.Pause(victim)
 
-		began := time.Now()
+		began := time.Now() // after about 6 s the other brokers take over the groups of the silent one
 		c.run("topic", "list").want(0, `^orders`)
-		c.run("topic", "describe", "orders", "--timeout", "2s").want(call.Unreachable, `^Records: +-$`, ` 0 +0 +0 B$`, ` - +- +-$`, `^warning: `+silent, `incomplete`)
-		c.run("group", "list", "--timeout", "2s").want(call.Unreachable, `^`+groups[int32(active+1)]+` `, silent)
-		c.run("group", "describe", groups[int32(victim+1)], "--timeout", "2s").want(call.Unreachable, `unknown whether`)
-		c.run("group", "reset", groups[int32(active+1)], "--to", "0", "-y", "--timeout", "2s").want(call.Unreachable, `Nothing has changed`)
-		c.run("topic", "trim", "orders", "--all", "-y", "--timeout", "2s").want(call.Unreachable, `Nothing was deleted`)
-		if took := time.Since(began); took > 11*time.Second {
-			t.Errorf("five commands that wait 2 s each took %v", took)
+		c.run("topic", "describe", "orders", "--timeout", "1s").want(call.Unreachable, `^Records: +-$`, ` 0 +0 +0 B$`, ` - +- +-$`, `^warning: `+silent, `incomplete`)
+		c.run("group", "list", "--timeout", "1s").want(call.Unreachable, `^`+groups[int32(active+1)]+` `, silent)
+		c.run("group", "describe", groups[int32(victim+1)], "--timeout", "1s").want(call.Unreachable, `unknown whether`)
+		c.run("group", "reset", groups[int32(active+1)], "--to", "0", "-y", "--timeout", "1s").want(call.Unreachable, `Nothing has changed`)
+		c.run("topic", "trim", "orders", "--all", "-y", "--timeout", "1s").want(call.Unreachable, `Nothing was deleted`)
+		if took := time.Since(began); took > 5500*time.Millisecond {
+			t.Errorf("five commands that wait 1 s each took %v", took)
 		}
 
 		began = time.Now()
