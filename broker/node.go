@@ -207,7 +207,7 @@ func (n *node) openFiles(ctx context.Context) (err error) {
 	}
 	n.dirs.ReadInventory(n.cluster.Alone())
 	defer n.explainWait()()
-	if n.store, err = n.cluster.OpenStore(ctx, n.dirs.ClusterID); err != nil {
+	if n.store, err = n.cluster.OpenStore(ctx, n.knownClusterID); err != nil {
 		return fmt.Errorf("metadata: %w", err)
 	}
 	n.parts.push(n.closing(n.store))
@@ -229,6 +229,16 @@ func (n *node) openFiles(ctx context.Context) (err error) {
 	n.following.Store(n.controller)
 	n.parts.push(n.controller.Close)
 	return n.dirs.CheckClusterID(n.controller.Image().ClusterID(), false)
+}
+
+// knownClusterID is what a voter tells new voters, which join only their own cluster. The log directories do not always have the id: a node
+// that is only a controller has none, and a new one stays without the id while its loss is not accepted.
+func (n *node) knownClusterID() string {
+	id := n.dirs.ClusterID()
+	if c := n.following.Load(); id == "" && c != nil {
+		return c.Image().ClusterID()
+	}
+	return id
 }
 
 // startController starts the remaining parts of a node that is only a controller.

@@ -58,7 +58,7 @@ type Options struct {
 	// lists for this node. The Store closes s. A single voter does not use ServePeers.
 	ServePeers func(s *http.Server)
 
-	// ClusterID returns the id of the cluster to which the log directories of this node belong, or "" if they belong to no
+	// ClusterID returns the id of the cluster to which this node or its log directories belong, or "" if they belong to no
 	// cluster yet. If the voters belong to a different cluster than the log directories, the node refuses to join them.
 	// ClusterID is used only with several voters; nil: the node has no log directories.
 	ClusterID func() string
