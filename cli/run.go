@@ -75,7 +75,7 @@ func runNode(ctx context.Context, in *call.Call, f *flags, cmd *command, args []
 		OpenRemote:   openRemote,
 		LearnVoters:  learnVoters,
 		ForceVoter:   forceVoter,
-		HasVoter:     etcd.HasMember,
+		HasVoter:     etcd.HasMetadata,
 		DiscardVoter: etcd.Discard,
 		Ready: func(s broker.Started) {
 			announce(stdout, s, o.container && !o.secure, notes+instructions)

@@ -25,7 +25,7 @@ func (p *peers) guardAnswers(server *etcdserver.EtcdServer, joined []*membership
 		private[http.RoundTripper](raft, "pipelineRt"): p.messages,
 	} {
 		// etcd's goroutines use the clients already, so their fields must not change.
-		(*client).(*http.Transport).RegisterProtocol("http", &answerGuard{next: next, cluster: raft.ClusterID.String(), lg: raft.Logger, gone: p.gone})
+		(*client).(*http.Transport).RegisterProtocol("http", &answerGuard{next: returnAddress{next, p}, cluster: raft.ClusterID.String(), lg: raft.Logger, gone: p.gone})
 	}
 	raft.RemoveAllPeers() // their streams have failed, and would pause before the next attempt
 	for _, m := range append(server.Cluster().Members(), joined...) {
@@ -33,11 +33,25 @@ func (p *peers) guardAnswers(server *etcdserver.EtcdServer, joined []*membership
 			raft.AddPeer(m.ID, []string{p.locate(m).PeerURL})
 		}
 	}
-	for _, m := range joined {
-		if m.ID != server.MemberID() {
-			raft.AddRemote(m.ID, []string{p.locate(m).PeerURL}) // unlike a peer, it survives a snapshot that is older than the member
-		}
+}
+
+// senderHeader has the address at which a member answers a sender that its log does not name yet.
+const senderHeader = "X-PeerURLs"
+
+// returnAddress puts today's address of this voter into etcd's requests. etcd knows only the address with which the member began.
+type returnAddress struct {
+	next  http.RoundTripper
+	peers *peers
+}
+
+// RoundTrip implements http.RoundTripper.
+func (r returnAddress) RoundTrip(req *http.Request) (*http.Response, error) {
+	told, now := req.Header.Get(senderHeader), voterOf(r.peers.voters(), r.peers.nodeID).PeerURL
+	if told != "" && now != "" && told != now {
+		req = req.Clone(req.Context())
+		req.Header.Set(senderHeader, now)
 	}
+	return r.next.RoundTrip(req)
 }
 
 // answerGuard checks the answers to etcd's requests. etcd trusts each server at the address of a voter, but this server can be a

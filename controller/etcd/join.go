@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
+	"path/filepath"
 	"slices"
 
 	bolt "go.etcd.io/bbolt"
@@ -13,7 +16,9 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/config"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.etcd.io/etcd/server/v3/storage/wal"
+	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"google.golang.org/protobuf/proto"
 
 	"blumfeld/internal/atomicfile"
@@ -85,4 +90,27 @@ func (r roster) createFiles(cfg config.ServerConfig) error {
 		return err
 	}
 	return w.Close()
+}
+
+// HasMetadata is like HasMember, but false for a new member that has received nothing yet. Damaged files count as metadata.
+func HasMetadata(dir string) bool {
+	if id, _ := readIdentity(dir); id == nil || id.Origin == nil || !id.Origin.Joined {
+		return HasMember(dir)
+	}
+	first, err := os.Open(filepath.Join(datadir.ToWALDir(dir), "0000000000000000-0000000000000000.wal"))
+	if err != nil {
+		return HasMember(dir)
+	}
+	defer first.Close()
+	records := wal.NewDecoder(fileutil.NewFileReader(first))
+	const head = 3 // the records of createFiles: a checksum, the ids, and an empty snapshot
+	for read := 0; ; read++ {
+		var r walpb.Record
+		if err := records.Decode(&r); err != nil {
+			return read < head || !errors.Is(err, io.EOF)
+		}
+		if read >= head && r.GetType() != wal.StateType {
+			return true
+		}
+	}
 }
