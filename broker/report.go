@@ -40,13 +40,14 @@ func (n *node) readiness() verdict.Readiness {
 		j, joinable := n.cluster.(*cluster.Joinable)
 		r.NoVote = joinable && j.AwaitsVote()
 	}
+	c := n.following.Load()
+	r.Empty = (c == nil || r.NoVote) && n.HasVoter != nil && !n.HasVoter(logdirs.MetadataFolder(n.Values))
 	err := n.ready.check()
 	if err == nil {
 		return r
 	}
-	c := n.following.Load()
 	_, paused := errors.AsType[*pause](err)
-	r.Empty = paused || c == nil && n.HasVoter != nil && !n.HasVoter(logdirs.MetadataFolder(n.Values))
+	r.Empty = r.Empty || paused
 	switch {
 	case c != nil && c.Leader() >= 0:
 	case c != nil:

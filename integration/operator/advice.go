@@ -2,6 +2,7 @@ package operator
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -46,7 +47,7 @@ func (a *adviser) follow(s status) {
 		}
 		for _, c := range f.Commands {
 			switch n := a.member(c.Node); {
-			case c.Action == "wait" || c.Action != "run" && n == nil || slices.ContainsFunc(c.IfGone, func(id int) bool { return a.mayReturn(id, c) }):
+			case c.Action == "wait" || c.Action != "run" && n == nil || slices.ContainsFunc(c.IfGone, func(id int) bool { return a.mayReturn(id, f, c) }):
 			case c.Action == "restart" && !n.running(): // a start comes first
 			case c.Action == "start":
 				stopped = append(except(stopped, n), n)
@@ -103,10 +104,15 @@ func (a *adviser) member(id int) *node {
 }
 
 // mayReturn is false for a machine that is gone. For a recovery of the metadata it is also false for a node whose disk was replaced or is to be rebuilt, and which
-// does not find its way back.
-func (a *adviser) mayReturn(id int, c command) bool {
+// does not find its way back, and for a controller that counts as gone by the words of the remedy.
+func (a *adviser) mayReturn(id int, f finding, c command) bool {
 	n := a.member(id)
-	return n != nil && !(c.StopAll && (n.replaced || id == c.Node) && (!n.ready() || n.forced) && time.Since(a.began) > 3*thinkTime)
+	if n == nil {
+		return false
+	}
+	empty := regexp.MustCompile(fmt.Sprintf(`without metadata \([^)]*\b%d\b[^)]*\) counts as gone`, id)).MatchString(f.Remedy)
+	lost := empty || (n.replaced || id == c.Node) && (!n.ready() || n.forced)
+	return !(c.StopAll && lost && time.Since(a.began) > 3*thinkTime)
 }
 
 // revive starts the nodes that do not run. If one has ended with a remedy, it follows that.

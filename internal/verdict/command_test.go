@@ -78,6 +78,7 @@ func TestAdvice(t *testing.T) {
 func TestAdviceWithoutMajority(t *testing.T) {
 	type nodes = map[int32]Readiness
 	empty, member := Readiness{Empty: true}, Readiness{Empty: true, Joined: true}
+	learner, fresh := Readiness{NoVote: true, Joined: true}, Readiness{NoVote: true, Joined: true, Empty: true}
 	for name, tt := range map[string]struct {
 		voters  int32
 		running nodes
@@ -87,14 +88,27 @@ func TestAdviceWithoutMajority(t *testing.T) {
 		"one of three is empty":  {3, nodes{1: empty, 2: {}, 3: {}}, "repair 2; repair 3"},
 		"empty and stopped":      {3, nodes{1: empty, 2: {}}, "start 3; repair 1; [recover-quorum 2] on 2 without [1 3]"},
 		"two have no vote yet":   {3, nodes{2: {NoVote: true}, 3: {NoVote: true}}, "start 1; [recover-quorum 2] on 2 without [1]"},
+		"two have no files yet":  {3, nodes{2: fresh, 3: fresh}, "start 1; repair 2; repair 3; [recover] on 2 without [1 2 3]"},
+		"one has no files yet":   {3, nodes{2: fresh, 3: learner}, "start 1; repair 2; [recover-quorum 3] on 3 without [1 2]"},
+		"a usual growth":         {3, nodes{1: {}, 2: fresh, 3: fresh}, "repair 1; repair 2; repair 3"},
+		"emptied in the growth":  {3, nodes{1: empty, 2: learner, 3: learner}, "repair 1; [recover-quorum 2] on 2 without [1]"},
+		"one has its vote":       {3, nodes{2: learner, 3: {}}, "start 1; [recover-quorum 3] on 3 without [1]"},
 		"a new cluster":          {3, nodes{1: empty, 2: empty}, "start 3"},
 		"the only voter is down": {1, nodes{2: member}, "start 1; [recover] on 2 without [1]"},
 		"the only voter pauses":  {1, nodes{1: empty, 2: member}, "repair 1; [recover] on 2 without [1]"},
 		"only a broker":          {1, nodes{2: empty}, "start 1"},
 	} {
-		f := Facts{Health: &admin.Health{Layout: new(admin.Layout), Quorum: &admin.Quorum{Leader: -1}}, Unready: tt.running}
+		f := Facts{Health: &admin.Health{Layout: new(admin.Layout), Quorum: &admin.Quorum{Leader: -1}}, Unready: nodes{}, Reports: map[int32]Report{}}
+		for id, r := range tt.running {
+			if r.NoVote && r.Joined { // it serves
+				f.Reports[id] = Report{Readiness: r, Controller: -1}
+			} else {
+				f.Unready[id] = r
+			}
+		}
 		for id := range tt.voters {
-			f.Quorum.Voters = append(f.Quorum.Voters, admin.Voter{ID: id + 1, Missing: true})
+			_, serves := f.Reports[id+1]
+			f.Quorum.Voters = append(f.Quorum.Voters, admin.Voter{ID: id + 1, Missing: !serves})
 		}
 		var steps []string
 		problem := Judge(f, time.Time{}).Problems[0]

@@ -26,10 +26,17 @@ func (j *judge) majority() {
 	if !j.Stale() {
 		return
 	}
+	noVote := func(id int32) bool { return j.Reports[id].NoVote || j.Unready[id].NoVote }
+	// A new voter soon gets the metadata and its vote, unless those that can give them are lost.
+	growing := leads || !slices.ContainsFunc(j.Quorum.Voters, func(v admin.Voter) bool {
+		return !noVote(v.ID) && (j.Unready[v.ID].Empty || v.Missing && !j.runs(v.ID))
+	})
 	var all, running, empty, stopped []int32
 	for _, v := range j.Quorum.Voters {
 		switch all = append(all, v.ID); {
-		case j.Unready[v.ID].Empty: // only a majority can give it a vote again
+		case noVote(v.ID) && growing:
+			running = append(running, v.ID)
+		case j.Unready[v.ID].Empty || j.Reports[v.ID].Empty: // only a majority can give it a vote again
 			empty = append(empty, v.ID)
 		case !v.Missing || j.runs(v.ID):
 			running = append(running, v.ID)
@@ -50,9 +57,7 @@ func (j *judge) majority() {
 		c.StopAll = true
 		commands = append(commands, c)
 	}
-	voting := only(running, func(id int32) bool {
-		return leads || len(stopped) == 0 || !j.Reports[id].NoVote && !j.Unready[id].NoVote
-	})
+	voting := only(running, func(id int32) bool { return growing || !noVote(id) })
 	switch members := j.members(); {
 	case 2*len(voting) > len(all):
 		advice = "A majority of them runs. If they elect none within seconds, repair their disks or the network between them."
@@ -62,7 +67,8 @@ func (j *judge) majority() {
 		if len(running) > 1 {
 			advice += " Before a recovery, blumfeld recover-quorum without an id shows on each of them whose metadata is the newest."
 		}
-		continueOn(running[0], "recover-quorum", fmt.Sprint(running[0]))
+		best := slices.Concat(voting, running)[0]
+		continueOn(best, "recover-quorum", fmt.Sprint(best))
 	case len(members) > 0 && len(all) > 0:
 		advice += " If none has its disk, one broker rebuilds the metadata, and the others join it again. " +
 			"With a backup, use restore FILE instead of recover, which loses configurations, ACLs and users."

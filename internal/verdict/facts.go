@@ -24,7 +24,7 @@ type Readiness struct {
 	Starting bool    `json:"starting"`
 	Voters   []int32 `json:"waits_for_majority_of,omitempty"`
 	Joined   bool    `json:"joined,omitempty"`
-	Empty    bool    `json:"no_metadata,omitempty"` // it has neither reached the metadata of its cluster, nor has it on its disk
+	Empty    bool    `json:"no_metadata,omitempty"` // its disk lacks the metadata of its cluster, and it has not reached it, or has NoVote
 	NoVote   bool    `json:"no_vote,omitempty"`     // it is listed as a voter, but only a leader can give it its vote
 }
 

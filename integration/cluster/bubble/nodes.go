@@ -88,6 +88,8 @@ type node struct {
 	*process                 // the latest one
 
 	filter func(network.Network) network.Network // nil without a firewall
+
+	beforeVoter func(context.Context, broker.VoterOptions) error // can be nil
 }
 
 // process is one call of broker.Run.
@@ -215,6 +217,14 @@ func (m *machines) launch(i int) {
 	}
 	if m.joined {
 		m.manageStore(m.node[i], p, &c)
+	}
+	if before, open := m.node[i].beforeVoter, c.OpenVoter; before != nil {
+		c.OpenVoter = func(ctx context.Context, o broker.VoterOptions) (broker.Voter, error) {
+			if err := before(ctx, o); err != nil {
+				return nil, err
+			}
+			return open(ctx, o)
+		}
 	}
 	m.node[i].process = p
 	m.running.Go(func() {

@@ -81,7 +81,7 @@ func Waiting(ctx context.Context, dial Dial, seeds []string) (f verdict.Facts, o
 		if r == nil {
 			continue
 		}
-		if paused := r.Empty && !r.Starting; !paused && (!r.Starting || len(r.Voters) == 0) {
+		if paused := r.Empty && !r.Starting && !r.NoVote; !paused && (!r.Starting || len(r.Voters) == 0) {
 			return f, false
 		}
 		f.Unready[r.Node], voters = *r, append(voters, r.Voters...)

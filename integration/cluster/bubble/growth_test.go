@@ -1,0 +1,46 @@
+//go:build synctests
+
+package bubble
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"blumfeld/broker"
+	"blumfeld/integration/wait"
+	"blumfeld/logstore/vfs"
+)
+
+// A new voter joins only a voter that names its cluster. A directory that may be an empty mount point has no such name.
+func TestVoterWithNewDiskNamesItsCluster(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newNodes(t)
+		c.StartAll()
+		c.CreateTopicOn(c.Admin, topic, []int32{2})
+		c.Await(c.Admin, hasLeader)
+		c.Stop(1)
+		var given atomic.Pointer[broker.VoterOptions]
+		c.node[1].disk = vfs.NewMem(nil)
+		c.node[1].beforeVoter = func(_ context.Context, o broker.VoterOptions) error { given.Store(&o); return nil }
+		c.Start(1)
+		if got, want := given.Load().ClusterID(), c.image().ClusterID(); got != want {
+			t.Errorf("the voter names the cluster %q, want %q", got, want)
+		}
+	})
+}
+
+func TestNewVoterSaysThatItHasNoMetadata(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := joinedNodes(t, 2)
+		c.node[2].beforeVoter = func(ctx context.Context, _ broker.VoterOptions) error { <-ctx.Done(); return ctx.Err() }
+		c.run(2)
+		c.awaitVoters(1, 2, 3)
+		wait.Until(t, "only node 3 has no metadata", func() bool {
+			_, second := c.readPage(1, "/readyz?json")
+			_, third := c.readPage(2, "/readyz?json")
+			return !strings.Contains(second, "no_metadata") && strings.Contains(third, "no_metadata")
+		})
+	})
+}
