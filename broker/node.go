@@ -57,6 +57,7 @@ type node struct {
 	store        store.Store
 	controller   *controller.Controller
 	following    atomic.Pointer[controller.Controller] // `controller`, for goroutines that begin before it exists
+	noVote       atomic.Bool                           // see VoterOptions.NoVote
 
 	schemaBatches     repair.Schemas // nil if the node is only a controller
 	controllerMetrics metrics.Late   // if the node is only a controller
@@ -126,7 +127,7 @@ func (n *node) listen(ctx context.Context) (err error) {
 	o := cluster.Options{
 		Doors: n.doors, Certificates: n.certificates.Sources, CheckTLS: n.certificates.Check, Image: n.image,
 		Values: n.Values, Network: n.Network, Ready: n.checkReady, Logger: n.Logger,
-		OpenStore: n.OpenStore, OpenVoter: n.withControllerMetrics(), LearnVoters: n.LearnVoters, OpenRemote: n.OpenRemote,
+		OpenStore: n.OpenStore, OpenVoter: n.notingVote(n.withControllerMetrics()), LearnVoters: n.LearnVoters, OpenRemote: n.OpenRemote,
 		HasVoter: n.HasVoter, DiscardVoter: n.DiscardVoter,
 	}
 	if o.Values, err = cluster.LearnVoters(ctx, o); err != nil {

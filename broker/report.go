@@ -34,7 +34,7 @@ func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
 
 // readiness says whether this node can serve clients. A missing majority is never the cause by itself, but it is why a cause does not end.
 func (n *node) readiness() verdict.Readiness {
-	r := verdict.Readiness{Node: settings.NodeID(n.Values), Starting: n.ready.started.Load() == nil}
+	r := verdict.Readiness{Node: settings.NodeID(n.Values), Starting: n.ready.started.Load() == nil, NoVote: n.noVote.Load()}
 	r.Joined = n.keyring != nil && n.keyring.Joined()
 	if !r.Starting {
 		j, joinable := n.cluster.(*cluster.Joinable)
@@ -65,6 +65,19 @@ func (n *node) readiness() verdict.Readiness {
 		r.Reason += fmt.Sprint("; it waits for a majority of the controllers ", r.Voters)
 	}
 	return r
+}
+
+type voterOpener = func(context.Context, VoterOptions) (Voter, error)
+
+// notingVote lets a node that starts say that it does not count for a majority.
+func (n *node) notingVote(open voterOpener) voterOpener {
+	if open == nil {
+		return nil
+	}
+	return func(ctx context.Context, o VoterOptions) (Voter, error) {
+		o.NoVote = n.noVote.Store
+		return open(ctx, o)
+	}
 }
 
 // checkReady answers /readyz.

@@ -36,7 +36,7 @@ func voterEntry(v etcd.Voter) string {
 func openVoter(ctx context.Context, v broker.VoterOptions) (broker.Voter, error) {
 	o := etcd.Options{
 		Dir: v.Dir, NodeID: v.NodeID, ServePeers: v.Serve, Dial: v.Dial, ClusterID: v.ClusterID, Logger: v.Logger,
-		Managed: v.Managed, VotersRevision: v.VotersRevision, Accept: v.Accept, Silence: v.ElectionTimeout,
+		Managed: v.Managed, VotersRevision: v.VotersRevision, Accept: v.Accept, Silence: v.ElectionTimeout, NoVote: v.NoVote,
 		ServeClients: func(s etcd.Server) { v.ServeClients(s) },
 	}
 	for _, v := range v.Voters {

@@ -69,6 +69,8 @@ type VoterOptions struct {
 	// empty disk never creates a cluster, and the disk of a removed voter is emptied and gives store.ErrRemoved.
 	Managed        bool
 	VotersRevision int64
+	// NoVote is told whether this member, while it waits for its first leader, lacks a vote. It can be nil.
+	NoVote func(bool)
 	// Serve begins to pass the connections of the other voters from the controller listener to the server.
 	Serve func(*http.Server)
 	// ServeClients begins to pass connections from the controller listener to the server. These are the connections of nodes

@@ -3,9 +3,12 @@
 package etcd
 
 import (
+	"sync/atomic"
 	"testing"
 
 	"go.uber.org/zap"
+
+	"blumfeld/integration/wait"
 )
 
 // admitOnly leaves the disk of a new member that was killed before it got its first entry.
@@ -75,8 +78,9 @@ func TestOldLogFindsMovedLeader(t *testing.T) {
 	if err := c.store(1).Resign(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	wait.Until(t, "voter 3 leads", c.store(3).Leading)
 	c.list(3)
-	c.removeBy(c.leader(), 1)
+	c.removeBy(3, 1)
 	<-c.store(1).Removed()
 	c.close(1)
 	c.close(3)
@@ -85,4 +89,19 @@ func TestOldLogFindsMovedLeader(t *testing.T) {
 	c.begin(3)()
 	c.begin(2)()
 	c.awaitVoting(2, 2, 3)
+}
+
+func TestLearnerWithoutLeaderSaysSo(t *testing.T) {
+	t.Parallel()
+	c := newManaged(t, 3)
+	c.list(1, 2, 3)
+	c.begin(2)()
+	c.kill(2)
+	c.kill(1)
+	var noVote atomic.Bool
+	c.nodes[2].opts.NoVote = noVote.Store
+	ready := c.begin(2)
+	wait.Until(t, "member 2 says that it has no vote", noVote.Load)
+	c.begin(1)()
+	ready()
 }

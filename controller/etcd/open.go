@@ -337,6 +337,10 @@ func (s *Store) awaitReady(ctx context.Context, lg *zap.Logger) (err error) {
 // awaitLeader waits until this member knows a leader. It is only for a cluster with several voters.
 func (s *Store) awaitLeader(ctx context.Context) error {
 	const checkEvery = 500 * time.Millisecond
+	if tell := s.opts.NoVote; tell != nil { // only a leader can change it
+		tell(!slices.Contains(s.voters(), s.server.MemberID()))
+		defer tell(false)
+	}
 	for {
 		changed := s.LeaderChanged()
 		if s.server.Leader() != 0 {

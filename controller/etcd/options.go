@@ -52,6 +52,8 @@ type Options struct {
 	// VotersRevision. It can have one entry, and it can lack this node. If the disk has a newer list, that list is valid.
 	Managed        bool
 	VotersRevision int64
+	// NoVote is told whether this member, while it waits for its first leader, lacks a vote. It can be nil.
+	NoVote func(bool)
 
 	// Open calls ServePeers once, before it waits for the other voters. ServePeers must call s.Serve in a new goroutine. The
 	// argument of s.Serve is a listener for the connections of the other voters, which connect to the address that Voters

@@ -10,6 +10,7 @@ import (
 
 	"blumfeld/broker"
 	"blumfeld/integration/wait"
+	"blumfeld/internal/verdict/survey"
 	"blumfeld/logstore/vfs"
 )
 
@@ -41,6 +42,19 @@ func TestNewVoterSaysThatItHasNoMetadata(t *testing.T) {
 			_, second := c.readPage(1, "/readyz?json")
 			_, third := c.readPage(2, "/readyz?json")
 			return !strings.Contains(second, "no_metadata") && strings.Contains(third, "no_metadata")
+		})
+	})
+}
+
+func TestStartingVoterSaysThatItHasNoVote(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := joinedNodes(t, 3)
+		c.Killed(0, 1, 2)
+		c.node[2].beforeVoter = func(_ context.Context, o broker.VoterOptions) error { o.NoVote(true); return nil }
+		c.launch(2)
+		wait.Until(t, "node 3 has no vote", func() bool {
+			f, _ := survey.Waiting(t.Context(), c.Dial, c.Addrs())
+			return f.Unready[3].NoVote
 		})
 	})
 }
