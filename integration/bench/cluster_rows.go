@@ -31,10 +31,11 @@ func clusterRows() []row {
 		{name: "each broker is killed once (SIGKILL) while producers with their defaults write", noWarmUp: true, kafkaOnce: true, python: true, run: underWrites(killEach)},
 		{name: "each broker is restarted once while producers with their defaults write", noWarmUp: true, kafkaOnce: true, python: true, run: underWrites(restartEach)},
 		{name: "a broker hangs (SIGSTOP)", noWarmUp: true, kafkaOnce: true, run: hang},
+		{set: "sustained", name: "a steady 40 MB/s for 100 s, 12 partitions, 3 replicas, 1 KiB records", limit: time.Hour, run: produceSustained},
 		{set: "partitions", name: "three brokers with " + show(idlePartitions) + " idle partitions of 3 replicas", noWarmUp: true, once: true, final: true, run: besideIdlePartitions},
 	}
 	for i := range list {
-		list[i].set, list[i].cluster, list[i].limit = cmp.Or(list[i].set, "cluster"), true, faultLimit
+		list[i].set, list[i].cluster, list[i].limit = cmp.Or(list[i].set, "cluster"), true, cmp.Or(list[i].limit, faultLimit)
 	}
 	return list
 }

@@ -18,7 +18,7 @@ func joinRows() []row {
 	const set = "join"
 	return []row{
 		{set: set, own: true, noWarmUp: true, name: "from a newcomer's start until it serves", run: timeJoins},
-		{set: set, own: true, noWarmUp: true, once: true, limit: 10 * time.Minute, name: "producers while a fourth broker gets its share", run: produceWhileBalancing},
+		{set: set, own: true, noWarmUp: true, once: true, limit: 20 * time.Minute, name: "producers while a fourth broker gets its share", run: produceWhileBalancing},
 	}
 }
 
@@ -107,7 +107,7 @@ func produceWhileBalancing(ctx context.Context, l load, b *broker) (list []measu
 	if err != nil {
 		return nil, err
 	}
-	p, err := startSteady(ctx, addr, topic)
+	p, err := startSteady(ctx, addr, topic, steadyRate, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -180,30 +180,38 @@ func watchMoves(ctx context.Context, addr, topic string) (from, until time.Time,
 
 // steady writes records at a steady rate with acks=all. It is a whole client, because the leaders change.
 type steady struct {
-	stop func() error // waits for the last responses
+	began time.Time
+	stop  func() error // waits for the last responses
 
 	mu   sync.Mutex
-	due  []time.Time
-	took []time.Duration // since the record was due
+	done [][]timing // in blocks, because the growth of one slice would delay the client
 	err  error
 }
 
-func startSteady(ctx context.Context, addr, topic string) (*steady, error) {
-	cl, err := kgo.NewClient(append(process.ClientOptions(addr), kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0),
+// timing says when a record was due, since steady.began, and how long it took from then.
+type timing struct{ due, took time.Duration }
+
+func startSteady(ctx context.Context, addr, topic string, rate int, linger time.Duration) (*steady, error) {
+	cl, err := kgo.NewClient(append(process.ClientOptions(addr), kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(linger),
 		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
 	if err != nil {
 		return nil, err
 	}
-	s, value := new(steady), noise.values(1, recordBytes)[0]
+	s, value := &steady{began: time.Now()}, noise.values(1, recordBytes)[0]
 	running, end := context.WithCancel(ctx)
 	var sending sync.WaitGroup
 	sending.Go(func() {
-		for next := time.Now(); sleep(running, time.Until(next)) == nil && running.Err() == nil; next = next.Add(time.Second / steadyRate) {
+		for next := time.Now(); running.Err() == nil; next = next.Add(time.Second / time.Duration(rate)) {
+			time.Sleep(time.Until(next))
 			due := next
 			cl.Produce(ctx, &kgo.Record{Value: value}, func(_ *kgo.Record, err error) {
 				s.mu.Lock()
 				defer s.mu.Unlock()
-				if s.due, s.took = append(s.due, due), append(s.took, time.Since(due)); err != nil {
+				if n := len(s.done); n == 0 || len(s.done[n-1]) == rate {
+					s.done = append(s.done, make([]timing, 0, rate))
+				}
+				last := &s.done[len(s.done)-1]
+				if *last = append(*last, timing{due.Sub(s.began), time.Since(due)}); err != nil {
 					s.err = err
 				}
 			})
@@ -221,14 +229,18 @@ func startSteady(ctx context.Context, addr, topic string) (*steady, error) {
 	return s, nil
 }
 
-// p99 returns the percentile in ms of the records that were due in a period. Call it after stop.
-func (s *steady) p99(from, until time.Time) float64 {
-	var took []time.Duration
-	for i, due := range s.due {
-		if due.After(from) && due.Before(until) {
-			took = append(took, s.took[i])
+// between returns the sorted times of the records that were due in a period. Call it after stop.
+func (s *steady) between(from, until time.Time) (took []time.Duration) {
+	for _, t := range slices.Concat(s.done...) {
+		if due := s.began.Add(t.due); due.After(from) && due.Before(until) {
+			took = append(took, t.took)
 		}
 	}
 	slices.Sort(took)
+	return took
+}
+
+func (s *steady) p99(from, until time.Time) float64 {
+	took := s.between(from, until)
 	return ms(took[len(took)*99/100])
 }

@@ -14,6 +14,7 @@ type load struct {
 	records    int           // number of records in rows with Kafka's tools; the value of each record has recordBytes
 	bytes      int           // bytes of values in the other produce and fetch rows
 	balanced   int           // bytes that move to a new broker
+	sustained  time.Duration // length of the row with a steady 40 MB/s
 	partitions int           // number of idle partitions
 	warmUp     time.Duration // limit of the warm-up of one broker for one row
 	kafka      string        // path of the launcher of Kafka's tools

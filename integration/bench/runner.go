@@ -167,7 +167,7 @@ func (r *runner) row(ctx context.Context, x row) (o outcome) {
 			if o.failed = r.ready(ctx, x); o.failed != nil {
 				return o
 			}
-			for _, done := range r.turn(ctx, x, turn) {
+			for _, done := range r.turn(ctx, x, r.load, turn) {
 				if errors.Is(done.err, errUnsupported) && pair == 0 && done.broker.name != olderBlumfeld {
 					o.unsupported = append(o.unsupported, done.broker.name)
 				}
@@ -222,12 +222,12 @@ func (r *runner) check(o *outcome, done runResult, phase string) (ok bool) {
 }
 
 // turn runs a row once on each broker of a turn. All these brokers run it at the same time.
-func (r *runner) turn(ctx context.Context, x row, turn []*broker) []runResult {
+func (r *runner) turn(ctx context.Context, x row, l load, turn []*broker) []runResult {
 	list := make([]runResult, len(turn))
 	var running sync.WaitGroup
 	for i, b := range turn {
 		running.Go(func() {
-			got, err := x.run(ctx, r.load, b)
+			got, err := x.run(ctx, l, b)
 			if cause := context.Cause(ctx); err != nil && cause != nil {
 				err = cause // more helpful than the error of the interrupted call
 			}
@@ -243,13 +243,15 @@ func (r *runner) turn(ctx context.Context, x row, turn []*broker) []runResult {
 // returns false, and o holds the error.
 func (r *runner) warmUp(ctx context.Context, x row, turn []*broker, o *outcome) bool {
 	r.awaitIdle(ctx)
+	short := r.load
+	short.sustained = sustainedWarmUp
 	runs := make(map[*broker][]warmUpRun)
 	for began := time.Now(); len(turn) > 0 && time.Since(began) < r.load.warmUp; {
 		if o.failed = r.makeRoom(x); o.failed != nil {
 			return false
 		}
 		var cold []*broker
-		for _, done := range r.turn(ctx, x, turn) {
+		for _, done := range r.turn(ctx, x, short, turn) {
 			if b := done.broker; r.check(o, done, ", warm-up") {
 				if runs[b] = append(runs[b], warmUpRun{time.Since(began), done.got}); !level(runs[b]) {
 					cold = append(cold, b)
