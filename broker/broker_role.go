@@ -11,6 +11,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/broker/coordinators"
 	"blumfeld/broker/fetcher"
+	"blumfeld/broker/internal/pace"
 	"blumfeld/broker/peer"
 	"blumfeld/broker/replica"
 	"blumfeld/broker/server"
@@ -98,13 +99,14 @@ type partitions struct {
 	replication                *fetcher.Replication
 	leaderQuota, followerQuota *throttle.Quota
 	balanceQuota               *throttle.Quota
+	pace                       *pace.Pacer
 }
 
 // newPartitions opens no log yet. The caller must close p.replication.
 func (n *node) newPartitions(live *settings.Live) *partitions {
 	v, nodes, c := n.Values, n.cluster.Peers(), n.controller
 	p := &partitions{leaderQuota: throttle.NewQuota(throttle.Unlimited), followerQuota: throttle.NewQuota(throttle.Unlimited)}
-	p.balanceQuota = throttle.NewQuota(throttle.Unlimited)
+	p.balanceQuota, p.pace = throttle.NewQuota(throttle.Unlimited), pace.New(n.Now())
 	p.set = replica.NewSet(replica.SetOptions{
 		NodeID:          settings.NodeID(v),
 		Dirs:            n.dirs.All,
@@ -145,6 +147,7 @@ func (p *partitions) configure(v config.Values) {
 	p.cleaners.Configure(settings.Cleaner(v))
 	p.leaderQuota.SetRate(config.LeaderReplicationThrottledRate.Of(v))
 	p.balanceQuota.SetRate(config.BalanceRate.Of(v))
+	p.pace.SetBalanceRate(config.BalanceRate.Of(v))
 	p.followerQuota.SetRate(config.FollowerReplicationThrottledRate.Of(v))
 }
 
@@ -156,7 +159,7 @@ func (p *partitions) apply(image *metadata.Image) {
 // brokerDeps returns what the handlers of a broker need.
 func (n *node) brokerDeps(brokers *peer.Brokers, p *partitions, c *coordinators.Coordinators) *api.Deps {
 	deps := n.newDeps(brokers)
-	deps.Partitions, deps.LeaderQuota, deps.BalanceQuota = p.set, p.leaderQuota, p.balanceQuota
+	deps.Partitions, deps.LeaderQuota, deps.BalanceQuota, deps.Pace = p.set, p.leaderQuota, p.balanceQuota, p.pace
 	deps.Meters = quota.NewMeters(n.Values.QuotaWindow(), n.Values.MutationWindow())
 	deps.Sessions = api.NewFetchSessions(config.MaxIncrementalFetchSessionCacheSlots.Of(n.Values), n.Now)
 	deps.FetchMaxBytes = config.FetchMaxBytes.Of(n.Values)

@@ -197,9 +197,11 @@ func (o *fetchOp) readOnce() (ready bool) {
 		if f.err == nil {
 			p := o.params(w)
 			p.MaxBytes, p.AtLeastOne = max(min(p.MaxBytes, left), 0), o.bytes == 0
-			if o.follower.id >= 0 && f.partition.State().Automatic && o.follower.meter(o.d, f.partition) == balanceMeter {
-				p.AtLeastOne = p.AtLeastOne || backlog == 0 && p.MaxBytes == int(w.maxBytes) // a batch can be larger than backlogBytes
-				p.MaxBytes = min(p.MaxBytes, max(backlogBytes-backlog, 0))
+			if o.follower.id >= 0 && len(f.partition.State().Adding) > 0 {
+				if m := o.follower.meter(o.d, f.partition); m.paced() {
+					p.AtLeastOne = p.AtLeastOne || backlog == 0 && p.MaxBytes == int(w.maxBytes) // a batch can be larger than the portion
+					p.MaxBytes = min(p.MaxBytes, max(m.portion(o.d)-backlog, 0))
+				}
 			}
 			f.result, f.err = f.partition.Fetch(p)
 			if o.follower.id >= 0 && f.result.Slice.Len() > 0 {
@@ -208,7 +210,7 @@ func (o *fetchOp) readOnce() (ready bool) {
 					o.retryIn(f.meter, wait)
 					f.result.Slice.Release()
 					f.result.Slice = replica.Slice{}
-				} else if f.meter == balanceMeter {
+				} else if f.meter.paced() {
 					backlog += f.result.Slice.Len()
 				}
 			}
@@ -231,10 +233,10 @@ func (o *fetchOp) readOnce() (ready bool) {
 	return ready || o.bytes >= o.minBytes
 }
 
-// retryIn ends the wait of the request when the quota of the cluster's own moves allows records again. Otherwise an idle leader would send
+// retryIn ends the wait of the request when the broker's own limits for moves allow records again. Otherwise an idle leader would send
 // only one response for each max.wait, whatever the rate.
 func (o *fetchOp) retryIn(m meter, wait time.Duration) {
-	if at := o.d.Now().Add(wait); m == balanceMeter && at.Before(o.deadline) {
+	if at := o.d.Now().Add(wait); m.paced() && at.Before(o.deadline) {
 		o.deadline = at
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/config"
+	"blumfeld/broker/internal/pace"
 	"blumfeld/broker/replica"
 	"blumfeld/broker/share/coordinator"
 	"blumfeld/broker/share/leader"
@@ -54,6 +55,7 @@ type Deps struct {
 	LeaderQuota *throttle.Quota
 	// BalanceQuota is the same for the replicas that the cluster adds by itself (blumfeld.balance.bytes.per.second). nil: no limit.
 	BalanceQuota *throttle.Quota
+	Pace         *pace.Pacer   // slows moves down while producers suffer; may be nil
 	Meters       *quota.Meters // the use of the client quotas; nil turns them off
 	Producers    *ProducerIDs
 	Groups       *group.Coordinator

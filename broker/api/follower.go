@@ -1,6 +1,7 @@
 package api
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -65,12 +66,13 @@ type meter uint8
 const (
 	noMeter      meter = iota
 	leaderMeter        // Deps.LeaderQuota (KIP-73)
-	balanceMeter       // Deps.BalanceQuota
+	balanceMeter       // Deps.BalanceQuota and Deps.Pace
+	paceMeter          // only Deps.Pace: a user's move without a throttle
 	creditMeter        // nothing: the records make up for new writes; see replica.Partition.HasCredit
 )
 
 // meter returns the limit for this follower. Writes with acks=all wait for in-sync and joining replicas, so these have none. A user's
-// throttle replaces that of the cluster's own moves.
+// throttle replaces the broker's own limits.
 func (f follower) meter(d *Deps, p *replica.Partition) meter {
 	list := config.TopicLeaderReplicationThrottledReplicas.Override(d.Partitions.Image().TopicConfigs(p.Topic()))
 	switch state := p.State(); {
@@ -78,12 +80,24 @@ func (f follower) meter(d *Deps, p *replica.Partition) meter {
 		return noMeter
 	case list != "" && throttle.Throttled(list, p.ID(), d.NodeID) && (!state.Automatic || d.LeaderQuota.Limits()):
 		return leaderMeter
-	case !state.Automatic || !slices.Contains(state.Adding, f.id) || d.BalanceQuota == nil:
+	case !slices.Contains(state.Adding, f.id):
 		return noMeter
 	case p.HasCredit():
 		return creditMeter
+	case !state.Automatic || d.BalanceQuota == nil:
+		return paceMeter
 	}
 	return balanceMeter
+}
+
+func (m meter) paced() bool { return m == balanceMeter || m == paceMeter }
+
+// portion returns how many old records one response may have with a paced meter, in bytes.
+func (m meter) portion(d *Deps) int {
+	if m == balanceMeter {
+		return backlogBytes
+	}
+	return int(min(max(d.Pace.Limit()/100, backlogBytes), math.MaxInt32))
 }
 
 func (m meter) wait(d *Deps) time.Duration {
@@ -91,7 +105,9 @@ func (m meter) wait(d *Deps) time.Duration {
 	case leaderMeter:
 		return d.LeaderQuota.Wait(d.Now())
 	case balanceMeter:
-		return d.BalanceQuota.Wait(d.Now())
+		return max(d.BalanceQuota.Wait(d.Now()), d.Pace.Wait(d.Now()))
+	case paceMeter:
+		return d.Pace.Wait(d.Now())
 	}
 	return 0
 }
@@ -102,6 +118,9 @@ func (m meter) add(d *Deps, p *replica.Partition, bytes int) {
 		d.LeaderQuota.Add(d.Now(), bytes)
 	case balanceMeter:
 		d.BalanceQuota.Add(d.Now(), bytes)
+		fallthrough
+	case paceMeter:
+		d.Pace.Moved(d.Now(), bytes)
 	case creditMeter:
 		p.SpendCredit(bytes)
 	}

@@ -8,10 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"blumfeld/broker/internal/pace"
 	"blumfeld/broker/throttle"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/integration/wait"
 	"blumfeld/protocol/batch"
 )
 
@@ -260,6 +262,23 @@ func TestOldRecordsComeInSmallResponses(t *testing.T) {
 		}
 		equal(t, "hundreds of KiB in the first response", fetched(0), 2)
 		equal(t, "hundreds of KiB with a batch above the limit", fetched(4), 5)
+	})
+}
+
+func TestOwnMoveGivesWayToProducers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		from := f.growing()
+		fetched := func() bool { return len(f.records(f.fetchReply(t.Context(), from(0)))[0][0]) > 0 }
+		f.BalanceQuota.SetRate(throttle.Unlimited)
+		f.Pace = pace.New(time.Now())
+		equal(t, "records before a producer waits", fetched(), true)
+		f.Pace.Produced(time.Now(), time.Second)
+		wait.Pass(time.Second)
+		f.Pace.Moved(time.Now(), 5<<20)
+		equal(t, "records above the lowest rate", fetched(), false)
+		wait.Pass(time.Second)
+		equal(t, "records a second later", fetched(), true)
 	})
 }
 

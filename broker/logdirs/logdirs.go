@@ -13,6 +13,7 @@ import (
 
 	"blumfeld/broker/config"
 	"blumfeld/broker/internal/diskwatch"
+	"blumfeld/broker/internal/writebehind"
 	"blumfeld/broker/inventory"
 	"blumfeld/broker/replica"
 	"blumfeld/broker/settings"
@@ -40,7 +41,8 @@ type Dirs struct {
 	Inventory *inventory.Inventory // nil before ReadInventory
 	opts      Options
 	disks     []*diskwatch.Disk // for each of All
-	failed    chan struct{}     // gets an element when a directory fails
+	behind    []*writebehind.Disk
+	failed    chan struct{} // gets an element when a directory fails
 }
 
 // New returns Dirs that are not open yet. A node that is only a controller never opens them.
@@ -55,7 +57,9 @@ func (d *Dirs) Open(open func(vfs.FS, string, logstore.DirOptions) (*logstore.Di
 	}
 	files := segmentFiles(v)
 	for _, path := range v.LogDirs() {
-		disk := &diskwatch.Disk{FS: d.opts.FS}
+		behind := writebehind.New(d.opts.FS) // below the watch, because its calls may wait long for a busy disk
+		d.behind = append(d.behind, behind)
+		disk := &diskwatch.Disk{FS: behind}
 		dir, err := open(disk, path, logstore.DirOptions{
 			NodeID:                 settings.NodeID(v),
 			CloseThreads:           closersPerThread * config.NumRecoveryThreadsPerDataDir.Of(v),
@@ -160,6 +164,9 @@ func (d *Dirs) Close() error {
 	var errs []error
 	for _, dir := range d.All {
 		errs = append(errs, dir.Close())
+	}
+	for _, b := range d.behind {
+		b.Close()
 	}
 	return errors.Join(errs...)
 }

@@ -2,7 +2,7 @@ package replica
 
 import "sync/atomic"
 
-// backlog tells old records from new ones in what a leader sends to the replicas that the cluster adds by itself. Only the old ones are
+// backlog tells old records from new ones in what a leader sends to the replicas that a move adds. Only the old ones are
 // throttled. So such a replica comes closer at the throttled rate, however fast the producers write.
 type backlog struct {
 	// credit is what the producers have written during the move, once for each new replica, less what these replicas got for it.
@@ -18,7 +18,7 @@ func (b *backlog) written(bytes int64) {
 	}
 }
 
-// HasCredit reports whether the next records for a replica that the cluster adds only make up for new writes.
+// HasCredit reports whether the next records for a replica that a move adds only make up for new writes.
 func (p *Partition) HasCredit() bool { return p.backlog.credit.Load() > 0 }
 
 // SpendCredit counts bytes that were sent because of HasCredit.

@@ -120,7 +120,7 @@ func (p *Partition) apply(s *metadata.PartitionState) error {
 	newEpoch, changed := s.LeaderEpoch != p.state.LeaderEpoch, !s.Equal(*p.state)
 	before := p.state
 	p.unsettle()
-	if !s.Automatic {
+	if len(s.Adding) == 0 {
 		p.backlog.credit.Store(0)
 	}
 	p.state = s
@@ -253,7 +253,7 @@ func (p *Partition) append(callersEpoch int32, acks int16, visible int64, write 
 		return a, err
 	}
 	if !a.Duplicate {
-		if p.state.Automatic {
+		if len(p.state.Adding) > 0 {
 			p.backlog.written(storedSize(visible) * int64(len(p.state.Adding)))
 		}
 		if visible != enoughForAll { // no marker

@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"blumfeld/broker/api"
 	"blumfeld/broker/door"
 	"blumfeld/broker/trace"
@@ -127,6 +129,9 @@ func (c *conn) work(r *api.Request, do func() api.Reply) api.Reply {
 	c.lastActive.Store(now.UnixMilli())
 	if reply.Wait == nil {
 		c.s.counts.Add(r, &reply, now)
+		if r.Key == kmsg.Produce.Int16() {
+			c.s.opts.Deps.Pace.Produced(now, now.Sub(r.Received))
+		}
 	}
 	return reply
 }

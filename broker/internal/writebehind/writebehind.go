@@ -1,0 +1,203 @@
+// Package writebehind owns the time at which written pages go to the disk: in an even stream, about a second after their write. The kernel
+// alone collects gigabytes and writes them at once, and meanwhile appends, reads and syncs wait. The package must not know what the files
+// contain. It makes nothing durable.
+package writebehind
+
+import (
+	"hash/crc32"
+	"sync"
+	"time"
+
+	"blumfeld/logstore/vfs"
+)
+
+const (
+	// A file is handed over in whole steps, so no page goes to the disk twice, and files with little data are left to the kernel.
+	step = 256 << 10
+	// The steps of different files are shifted by multiples of `grain`. Otherwise the partitions of a topic would all be due at once.
+	grain = 16 << 10
+	// piece is the most that one call hands over.
+	piece = 1 << 20
+	// lag sets the rate: it is the backlog divided by this time. So the rate follows the writers, and bursts are spread out.
+	lag = time.Second
+)
+
+// starter is a file of vfs.OS on Linux. All other files are passed through.
+type starter interface {
+	vfs.File
+	StartWriteback(off, n int64)
+}
+
+// Disk is the file system of one log directory. It has a goroutine only while it has a backlog.
+type Disk struct {
+	vfs.FS
+	stop chan struct{}
+	done sync.WaitGroup
+
+	mu               sync.Mutex // never held during I/O
+	queue            []*file
+	backlog          int64 // bytes in the ranges of the queue
+	running, stopped bool
+}
+
+// New wraps a file system. The caller must call Close.
+func New(fsys vfs.FS) *Disk { return &Disk{FS: fsys, stop: make(chan struct{})} }
+
+// Close leaves the backlog and all later writes to the kernel.
+func (d *Disk) Close() {
+	d.mu.Lock()
+	if !d.stopped {
+		d.stopped = true
+		close(d.stop)
+	}
+	d.mu.Unlock()
+	d.done.Wait()
+}
+
+// add puts a range into the backlog. It is the new end of the file, also after a truncation.
+func (d *Disk) add(f *file, from, to int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.stopped {
+		return
+	}
+	if f.from < f.to {
+		from = min(from, f.from)
+	}
+	d.setRange(f, from, to)
+	if !d.running {
+		d.running = true
+		d.done.Go(d.run)
+	}
+}
+
+// setRange replaces the backlog of a file. The caller holds mu.
+func (d *Disk) setRange(f *file, from, to int64) {
+	d.backlog += (to - from) - (f.to - f.from)
+	if f.from, f.to = from, to; from < to && !f.queued {
+		f.queued, d.queue = true, append(d.queue, f)
+	}
+}
+
+func (d *Disk) forget(f *file) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.setRange(f, 0, 0)
+}
+
+// next takes a piece out of the backlog, and returns the pause after it. Without a backlog it returns nil, and `run` must end.
+func (d *Disk) next() (f *file, off, n int64, pause time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for len(d.queue) > 0 {
+		f, d.queue = d.queue[0], d.queue[1:]
+		f.queued = false
+		if off, n = f.from, min(f.to-f.from, piece); n > 0 {
+			pause = lag * time.Duration(n) / time.Duration(d.backlog)
+			d.setRange(f, off+n, f.to)
+			return f, off, n, pause
+		}
+	}
+	d.queue, d.running = nil, false
+	return nil, 0, 0, 0
+}
+
+func (d *Disk) run() {
+	timer := time.NewTimer(lag)
+	defer timer.Stop()
+	for due := time.Now().Add(lag); ; timer.Reset(time.Until(due)) {
+		select {
+		case <-timer.C:
+		case <-d.stop:
+			return
+		}
+		f, off, n, pause := d.next()
+		if f == nil {
+			return
+		}
+		f.start(off, n)
+		// Make up for a late timer, but not for the time in which the disk took no more.
+		if due = due.Add(pause); time.Since(due) > 5*time.Millisecond {
+			due = time.Now()
+		}
+	}
+}
+
+// Open implements vfs.FS.
+func (d *Disk) Open(name string) (vfs.File, error) {
+	f, err := d.FS.Open(name)
+	return d.wrap(f, name), err
+}
+
+// Create implements vfs.FS.
+func (d *Disk) Create(name string) (vfs.File, error) {
+	f, err := d.FS.Create(name)
+	return d.wrap(f, name), err
+}
+
+// Readlink implements vfs.LinkReader.
+func (d *Disk) Readlink(name string) (string, error) { return vfs.Readlink(d.FS, name) }
+
+// OpenVolume is for vfs.OpenVolume.
+func (d *Disk) OpenVolume(dir string) (vfs.Volume, error) { return vfs.OpenVolume(d.FS, dir) }
+
+// Protect is for vfs.Protect.
+func (d *Disk) Protect(name string) error { return vfs.Protect(d.FS, name) }
+
+func (d *Disk) wrap(f vfs.File, name string) vfs.File {
+	s, ok := f.(starter)
+	if !ok {
+		return f
+	}
+	return &file{starter: s, d: d, shift: int64(crc32.ChecksumIEEE([]byte(name))) % (step / grain) * grain}
+}
+
+type file struct {
+	starter
+	d     *Disk
+	shift int64
+
+	// Disk.mu guards these fields.
+	from, to int64
+	queued   bool
+
+	closing sync.Mutex // held during StartWriteback, which needs the descriptor
+	closed  bool
+}
+
+// whole returns the end of the last whole step in a file of the given size.
+func (f *file) whole(size int64) int64 {
+	if size < step+f.shift {
+		return 0
+	}
+	return size - (size-f.shift)%step
+}
+
+func (f *file) WriteAt(p []byte, off int64) (int, error) {
+	n, err := f.starter.WriteAt(p, off)
+	if from, to := f.whole(off), f.whole(off+int64(n)); from < to {
+		f.d.add(f, from, to)
+	}
+	return n, err
+}
+
+func (f *file) start(off, n int64) {
+	f.closing.Lock()
+	defer f.closing.Unlock()
+	if !f.closed {
+		f.StartWriteback(off, n)
+	}
+}
+
+func (f *file) Sync() error {
+	f.d.forget(f)
+	return f.starter.Sync()
+}
+
+func (f *file) Close() error {
+	f.d.forget(f)
+	f.closing.Lock()
+	f.closed = true
+	f.closing.Unlock()
+	return f.starter.Close()
+}
