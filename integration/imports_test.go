@@ -156,13 +156,15 @@ var allowed = map[string][]string{
 	"broker/door":        {"broker/api", "broker/config", "controller/metadata", "protocol", "security/acl", "security/certs", "security/oauth", "security/sasl", "security/token"},
 	"integration/secure": {},
 
-	"logstore":            {"logstore/checkpoint", "logstore/compact", "logstore/epoch", "logstore/index", "logstore/producer", "logstore/vfs", "protocol/batch"},
+	"logstore":            {"logstore/checkpoint", "logstore/compact", "logstore/epoch", "logstore/index", "logstore/internal/manifest", "logstore/producer", "logstore/vfs", "protocol/batch"},
 	"logstore/checkpoint": {}, // checkpoint owns the text format that the offsets of a directory and the leader epochs share
 	"logstore/epoch":      {"logstore/checkpoint"},
 	"logstore/index":      {"logstore/vfs", "protocol/batch"}, // an index is too large for memory, so it reads and writes its file itself
 	"logstore/producer":   {"protocol/batch"},                 // producer derives its state from batches; it uses no files
 	"logstore/compact":    {"protocol/batch"},                 // compact owns the rules of compaction; it uses no files
 	"logstore/vfs":        {"internal/atomicfile"},
+
+	"logstore/internal/manifest": {"logstore/epoch"},
 	"protocol":            {"internal/wire"},
 	"protocol/batch":      {},
 	"protocol/layoutgen":  {}, // layoutgen runs in go generate

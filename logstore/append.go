@@ -53,6 +53,7 @@ func (l *Log) writeAsLeader(b batch.Batch, leaderEpoch int32, v Verification, in
 	if err := l.prepareWrite(len(b)); err != nil {
 		return AppendInfo{}, err
 	}
+	defer l.release()
 	cfg, now := l.cfg.Load(), l.dir.nowMs()
 	// All checks that do not depend on the contents of the log run before the lock is taken.
 	if err := b.Validate(); err != nil {
@@ -166,6 +167,7 @@ func (l *Log) WriteAsFollower(run []byte) (flushDue bool, err error) {
 	if err := l.prepareWrite(len(run)); err != nil {
 		return false, err
 	}
+	defer l.release()
 	if first, ok := l.startsInside(run); ok {
 		if err := l.moveBack(first.BaseOffset()); err != nil {
 			return false, err
@@ -243,16 +245,15 @@ func (l *Log) appendRun(run []byte, cfg *Config, now int64) error {
 	return nil
 }
 
-// prepareWrite runs before the caller takes mu. It checks that the directory is usable and has enough free space for n
-// bytes. Before the first change of the log, it also removes the clean-shutdown file.
+// prepareWrite is useToChange for n more bytes, which must fit on the disk. It runs before the caller takes mu.
 func (l *Log) prepareWrite(n int) error {
-	if err := l.usable(); err != nil {
+	if err := l.online(); err != nil {
 		return err
 	}
 	if err := l.dir.space.check(int64(n)); err != nil {
 		return err
 	}
-	return l.markChanged()
+	return l.useToChange()
 }
 
 // write appends batches to the active segment and makes them visible to readers. The batches are already validated and
@@ -396,10 +397,7 @@ func (l *Log) createSegment(base, now int64) (*segment, error) {
 	}
 	s.created, s.modTime, s.hasMaxTime = now, now, true
 	s.unsynced = true
-	cfg := l.cfg.Load()
-	if j := min(cfg.SegmentJitterMs, cfg.SegmentMs); j > 0 {
-		s.jitterMs = l.dir.random(j)
-	}
+	s.jitterMs = l.jitter()
 	l.namesDirty.Store(true)
 	return s, nil
 }

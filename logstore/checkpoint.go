@@ -2,9 +2,11 @@ package logstore
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"unique"
 
 	"blumfeld/logstore/checkpoint"
@@ -16,13 +18,16 @@ const (
 	logStartFile      = "log-start-offset-checkpoint"
 	highWatermarkFile = "replication-offset-checkpoint"
 	cleanerOffsetFile = "cleaner-offset-checkpoint"
-	unprovenFile      = "unproven-offset-checkpoint" // see Log.Unproven; Kafka has no such file
 	leaderEpochFile   = "leader-epoch-checkpoint"
 )
 
 type topicPartition struct {
 	topic     string
 	partition int32
+}
+
+func (tp topicPartition) compare(other topicPartition) int {
+	return cmp.Or(strings.Compare(tp.topic, other.topic), cmp.Compare(tp.partition, other.partition))
 }
 
 // entry is a line of a checkpoint file: a log, and the numbers after it.

@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"blumfeld/logstore/compact"
 	"blumfeld/logstore/index"
 	"blumfeld/protocol/batch"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // cleaning is one cleaning of one log (Kafka's Cleaner). It does the I/O, and package compact has the rules. It needs
@@ -53,7 +56,7 @@ func (j *cleaning) run() error {
 	if err := j.l.flushTo(j.l.logEnd.Load()); err != nil {
 		return err
 	}
-	if err := j.l.dir.Checkpoint(); err != nil {
+	if err := cmp.Or(j.l.markChanged(), j.l.dir.save(j.l)); err != nil {
 		return err
 	}
 	m := compact.NewOffsetMap(j.o.DedupeBufferBytes, j.o.LoadFactor)
@@ -198,6 +201,9 @@ func (j *cleaning) eachBatch(s *segment, from int64, visit func(b batch.Batch, l
 		b, err := r.next()
 		if err == io.EOF {
 			return nil
+		}
+		if _, coded := errors.AsType[*kerr.Error](err); coded {
+			return &damage{r.path, r.pos, err}
 		}
 		if err != nil {
 			return err

@@ -67,10 +67,7 @@ func (c *Cleaner) CleanDirtiest(ctx context.Context, logs []*Log, o CleanerConfi
 		if !l.cfg.Load().Compact || l.uncleanable.Load() || l.online() != nil {
 			continue
 		}
-		if l.sleepsThroughCleaning() || l.wake() != nil {
-			continue
-		}
-		plan, _, err := l.cleanPlan()
+		plan, err := l.nextCleaning()
 		if err != nil {
 			l.handleCleanError(err)
 			continue
@@ -135,9 +132,10 @@ func (c *Cleaner) Clean(ctx context.Context, l *Log, o CleanerConfig) (CleanStat
 		return CleanStats{}, errAlreadyCleaned
 	}
 	defer l.cleanMu.Unlock()
-	if err := l.usable(); err != nil {
+	if err := l.use(); err != nil {
 		return CleanStats{}, err
 	}
+	defer l.release()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	l.cancelClean.Store(&cancel)
@@ -173,7 +171,8 @@ func (c *Cleaner) Clean(ctx context.Context, l *Log, o CleanerConfig) (CleanStat
 	l.flushMu.Lock()
 	l.cleanedTo.Store(min(job.stats.To, l.truncatedTo)) // the log may have been truncated after the last swap
 	l.flushMu.Unlock()
-	return job.stats, l.dir.Checkpoint()
+	defer l.dir.exportCleanings()
+	return job.stats, l.dir.save(l)
 }
 
 // stopCleaning aborts a running cleaning, waits for its end and locks cleanMu. The caller must unlock cleanMu.
@@ -185,6 +184,30 @@ func (l *Log) stopCleaning() {
 		(*cancel)()
 	}
 	l.cleanMu.Lock()
+}
+
+// nextCleaning is cleanPlan for any log. It wakes the log only if its record lacks a time that decides.
+func (l *Log) nextCleaning() (compact.Plan, error) {
+	if !l.hold() {
+		o, list := l.Offsets(), l.dir.record(l.tp).Layout.Unpack().Segments
+		state := compact.State{
+			LogStart: o.LogStart, LastStable: o.LastStable, LogEnd: o.LogEnd, CleanedTo: l.cleanedTo.Load(),
+			FirstTime:   func(i int) (int64, error) { return recordedTime(list[i].FirstTime) },
+			LargestTime: func(i int) (int64, error) { return recordedTime(list[i].LargestTime) },
+		}
+		for _, s := range list {
+			state.Segments = append(state.Segments, compact.Segment{Base: s.Base, Bytes: s.Bytes})
+		}
+		if len(list) == 0 {
+			return compact.Plan{}, nil // the log has just woken, or was deleted
+		}
+		if plan, err := state.Plan(l.cfg.Load().compaction(), l.dir.nowMs()); err == nil || l.use() != nil {
+			return plan, nil
+		}
+	}
+	defer l.release()
+	plan, _, err := l.cleanPlan()
+	return plan, err
 }
 
 // cleanPlan returns the part of the log that can be cleaned now, and the segments of the log at this moment.

@@ -43,13 +43,17 @@ type DirOptions struct {
 	// Offline is called once, when the directory goes offline. The log store may hold locks during the call, so Offline
 	// must not block.
 	Offline func(reason error) // [does nothing]
+	// Damaged is called when the result of Log.Damage changes. It must not block either.
+	Damaged func(*Log)
+	// Slept is called after idle logs have dropped their memory.
+	Slept func(logs int)
 
 	// Manual means that the directory has no goroutine. The caller runs the background jobs with RunJobs. Simulations
 	// use this option.
 	Manual bool
 }
 
-// Dir is one log directory. It has the logs, their checkpoints, and the file lock that keeps other processes out. All
+// Dir is one log directory. It has the logs, their manifest, and the file lock that keeps other processes out. All
 // methods are safe for concurrent use.
 type Dir struct {
 	fs            fdRetryFS
@@ -65,9 +69,8 @@ type Dir struct {
 
 	ignoresCase bool // see Names
 	maxName     int
-	recordSizes atomic.Bool
-	noFutures   atomic.Bool  // the start has found no future log, and none was opened since
-	checkpoints atomic.Int64 // see Checkpoints
+	format4     atomic.Bool // see RecordSizes
+	noFutures   atomic.Bool // the start has found no future log, and none was opened since
 	work        Work
 	lastConfig  atomic.Pointer[Config] // see share
 
@@ -83,18 +86,13 @@ type Dir struct {
 	nameMu     sync.Mutex // held while the folder is synced
 	namesDirty atomic.Bool
 
-	checkpointMu       sync.Mutex        // one checkpoint at a time; guards the two fields below
-	writtenCheckpoints map[string][]byte // digests of the files that exist
-	sizesUnsaved       bool              // sizesFile may have more than the slots
+	manifest         manifestWriter
+	exportsCleanings atomic.Bool // a job of exportCleanings waits
 
-	mu             sync.Mutex // guards the fields below; never held during I/O
-	slots          slots
-	saved          map[string]bool             // the checkpoint files that agree with the slots, or are being written
-	summariesStale bool                        // summaryFile differs from the summaries in memory
-	claimed        map[topicPartition][16]byte // see Log.isClaimed
-	closed         bool
-	// staleCheckpoints has the deleted logs that may still be in the checkpoint files; see clearStaleCheckpoints.
-	staleCheckpoints map[topicPartition]struct{}
+	mu      sync.Mutex // guards the fields below; never held during I/O
+	catalog catalog
+	claimed map[topicPartition][16]byte // see Log.isClaimed
+	closed  bool
 
 	worker worker
 }
@@ -130,23 +128,27 @@ func newDir(fsys vfs.FS, name string, o DirOptions) *Dir {
 	if o.Offline == nil {
 		o.Offline = func(error) {}
 	}
+	if o.Damaged == nil {
+		o.Damaged = func(*Log) {}
+	}
+	if o.Slept == nil {
+		o.Slept = func(int) {}
+	}
 	if o.Files == nil {
 		o.Files = NewOpenFiles(DefaultOpenFiles, DefaultMappings)
 	}
 	d := &Dir{
-		fs:                 fdRetryFS{fsys, o.Files},
-		path:               name,
-		o:                  o,
-		logger:             o.Logger.With("dir", name),
-		space:              diskSpace{fs: fsys, path: name, reserved: o.ReservedBytes},
-		warmBytes:          o.WarmBytes,
-		slots:              make(slots),
-		claimed:            make(map[topicPartition][16]byte),
-		maxName:            maxNameBytes,
-		manyLogs:           manyLogs,
-		saved:              make(map[string]bool),
-		staleCheckpoints:   make(map[topicPartition]struct{}),
-		writtenCheckpoints: make(map[string][]byte),
+		fs:        fdRetryFS{fsys, o.Files},
+		path:      name,
+		o:         o,
+		logger:    o.Logger.With("dir", name),
+		space:     diskSpace{fs: fsys, path: name, reserved: o.ReservedBytes},
+		warmBytes: o.WarmBytes,
+		catalog:   catalog{slots: map[topicPartition]*slot{}, unsaved: map[topicPartition]change{}, dropped: map[topicPartition]int64{}},
+		claimed:   make(map[topicPartition][16]byte),
+		maxName:   maxNameBytes,
+		manyLogs:  manyLogs,
+		manifest:  manifestWriter{slack: 1 << 20},
 	}
 	d.worker.now = o.Now
 	d.SetProducerIDExpiration(o.ProducerIDExpirationMs)
@@ -202,7 +204,7 @@ func (d *Dir) load() error {
 	d.cleanShutdown = clean
 	d.cleanFileRemoved.Store(!clean) // without a clean shutdown there is no file to remove
 	var names []string
-	reads := [...]func() error{d.loadSlots, func() (err error) { names, err = folders(d.fs, d.path); return err }}
+	reads := [...]func() error{d.loadCatalog, func() (err error) { names, err = folders(d.fs, d.path); return err }}
 	if err := d.inParallel(len(reads), func(i int) error { return reads[i]() }); err != nil {
 		return err
 	}
@@ -210,18 +212,11 @@ func (d *Dir) load() error {
 	return d.removeLeftovers(names)
 }
 
-func (d *Dir) loadSlots() error {
-	if err := d.loadCheckpoints(); err != nil {
-		return err
-	}
-	return d.loadSummaries()
-}
-
 // removeLeftovers removes deleted logs and unfinished imports of earlier runs. The files are removed in the background.
 // An unfinished import is renamed first, because the next import may need the name.
 func (d *Dir) removeLeftovers(names []string) error {
 	for _, name := range names {
-		if log, ok := strings.CutSuffix(name, importSuffix); ok {
+		if log, ok := strings.CutSuffix(name, importSuffix); ok && name != sharedVoucher {
 			tp, ok := parseLogFolder(log)
 			if !ok {
 				continue

@@ -1,11 +1,9 @@
 package logstore
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -44,7 +42,7 @@ func (d *Dir) removeCleanShutdownFile() error {
 	return nil
 }
 
-// Close flushes and closes all logs. Then it writes the checkpoints and the clean-shutdown file. With that file the
+// Close flushes and closes all logs. Then it writes the manifest, the checkpoints and the clean-shutdown file. With that file the
 // next start trusts all files. Close does not write this file if a log still needs recovery. If the directory is
 // offline, Close writes nothing and only releases the open files and the lock of the directory.
 func (d *Dir) Close() error {
@@ -114,71 +112,14 @@ func (d *Dir) firstUnrecovered() (folder string, err error) {
 	return "", nil
 }
 
-// manyLogs is the number of changed logs from which one sync of the volume is worth the wait for the writes of other programs.
-const manyLogs = 256
-
-// closeLogs closes all open logs, and gives them their summaries.
+// closeLogs closes all open logs. Slices that readers hold stay valid.
 func (d *Dir) closeLogs() error {
-	var logs []*closing
-	changed := 0
-	for _, l := range d.openLogs(true) {
-		if logs = append(logs, &closing{Log: l}); l.changed.Load() {
-			changed++
-		}
+	awake := slices.DeleteFunc(d.openLogs(true), func(l *Log) bool { return !l.shut(false) || !l.hold() })
+	err := d.rest(awake)
+	for _, l := range awake {
+		l.retire()
 	}
-	slices.SortFunc(logs, func(a, b *closing) int { return strings.Compare(a.path, b.path) }) // a simulation needs the same order each time
-	var volume vfs.Volume
-	if changed >= d.manyLogs {
-		volume = d.volume
-	}
-	err := d.inParallel(len(logs), func(i int) error {
-		err := logs[i].close(volume)
-		logs[i].unsynced = logs[i].unsynced && err == nil
-		return err
-	})
-	if volume != nil && d.Offline() == nil { // if one log has found the disk full, the others must still be flushed
-		err = cmp.Or(d.syncTogether(logs), err)
-	}
-	if err != nil {
-		return err
-	}
-	return d.inParallel(len(logs), func(i int) error {
-		logs[i].saveSummary()
-		return nil
-	})
-}
-
-// syncTogether completes the flushes of the logs that have left their syncs to the volume.
-func (d *Dir) syncTogether(logs []*closing) error {
-	logs = slices.DeleteFunc(slices.Clone(logs), func(c *closing) bool { return !c.unsynced })
-	renames := slices.DeleteFunc(slices.Clone(logs), func(c *closing) bool { return !c.newEpochs })
-	err := d.inParallel(1+len(logs), func(i int) error {
-		if i == 0 {
-			return d.volume.Sync()
-		}
-		if c := logs[i-1]; !c.newEpochs {
-			c.examine() // the sync waits for the disk, and changes nothing that stat shows
-		}
-		return nil
-	})
-	if err == nil && len(renames) > 0 {
-		err = d.inParallel(len(renames), func(i int) error {
-			name := renames[i].file(leaderEpochFile)
-			return d.fs.Rename(name+copySuffix, name)
-		})
-		if err == nil {
-			err = d.volume.Sync()
-		}
-	}
-	if err != nil {
-		d.fail(err)
-		return d.usable()
-	}
-	for _, c := range logs {
-		c.recoveryPoint.Store(max(c.recoveryPoint.Load(), c.end))
-		c.cut.synced()
-	}
-	return nil
+	return err
 }
 
 // inParallel calls `do` for each number below n. CloseThreads calls run at the same time, because each may wait for the disk. If several

@@ -17,7 +17,10 @@ func (d *Dir) Logs() []FoundLog {
 	if d.Offline() != nil {
 		return nil
 	}
-	found, err := list(d.fs, d.path, d.summarizedID)
+	found, err := list(d.fs, d.path, func(tp topicPartition) ([16]byte, bool) {
+		r := d.record(tp)
+		return r.TopicID, r.Files != 0
+	})
 	if err != nil {
 		d.fail(err)
 		return nil
@@ -64,7 +67,7 @@ func (d *Dir) openIn(folder string, tp topicPartition, topicID [16]byte, cfg Con
 		d.mu.Unlock()
 		return nil, errClosed(d.path)
 	}
-	r := d.slots.edit(tp)
+	r := d.catalog.slot(tp)
 	l, o := r.log, r.opening
 	switch {
 	case l != nil:
@@ -78,12 +81,15 @@ func (d *Dir) openIn(folder string, tp topicPartition, topicID [16]byte, cfg Con
 	default:
 		l = d.newLog(d.file(folder), tp, topicID, d.share(cfg))
 		l.lastFlush.Store(now)
-		if d.restoreOrSleep(l, r, folder) {
+		l.restore(r.Log)
+		if r.Files != 0 && folder == tp.name() && (topicID == [16]byte{} || topicID == r.TopicID) {
+			l.openAsleep(r.Log)
 			r.log = l
 			d.mu.Unlock()
 			break
 		}
-		r.opening = new(opening)
+		r.Files, r.opening = 0, &opening{log: l}
+		l.usage.awake, l.usage.used = true, true
 		r.opening.done.Add(1)
 		d.mu.Unlock()
 		if err := d.loadOpening(l, r, folder, whole); err != nil {
@@ -108,11 +114,14 @@ func (d *Dir) loadOpening(l *Log, r *slot, folder string, whole bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	o := r.opening
-	if o.log, o.err, r.opening = l, err, nil; err == nil {
+	if o.err, r.opening = err, nil; err == nil {
 		r.log = l
 		delete(d.claimed, l.tp)
-	} else if d.slots.prune(l.tp); claims {
+	} else if claims {
 		d.claimed[l.tp] = topicID
+	}
+	if *r == (slot{}) {
+		delete(d.catalog.slots, l.tp)
 	}
 	o.done.Done()
 	return err
@@ -128,8 +137,7 @@ func (l *Log) isClaimed() bool {
 func (d *Dir) newLog(path string, tp topicPartition, topicID [16]byte, cfg *Config) *Log {
 	l := &Log{dir: d, tp: tp, topicID: topicID, path: path}
 	l.cfg.Store(cfg)
-	l.cleanedTo.Store(-1)
-	for _, none := range [...]*atomic.Int64{&l.firstUndecided, &l.firstUnreplicated, &l.gapEnd, &l.unproven} {
+	for _, none := range [...]*atomic.Int64{&l.firstUndecided, &l.firstUnreplicated, &l.gapEnd} {
 		none.Store(math.MaxInt64)
 	}
 	return l
@@ -141,7 +149,7 @@ func (d *Dir) openLogs(wait bool) []*Log {
 	if wait {
 		var pending []*opening
 		d.mu.Lock()
-		for _, r := range d.slots {
+		for _, r := range d.catalog.slots {
 			if r.opening != nil {
 				pending = append(pending, r.opening)
 			}
@@ -153,8 +161,8 @@ func (d *Dir) openLogs(wait bool) []*Log {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	logs := make([]*Log, 0, len(d.slots))
-	for _, r := range d.slots {
+	logs := make([]*Log, 0, len(d.catalog.slots))
+	for _, r := range d.catalog.slots {
 		if r.log != nil {
 			logs = append(logs, r.log)
 		}
@@ -240,30 +248,21 @@ func (d *Dir) renameClosed(tp topicPartition, folder string) error {
 
 // retireLog closes a log and renames its folder. The caller must sync the directory.
 func (d *Dir) retireLog(l *Log, folder string) error {
-	if err := l.markChanged(); err != nil {
+	if err := d.removeCleanShutdownFile(); err != nil {
 		return err
 	}
-	l.stopCleaning()
-	defer l.cleanMu.Unlock()
-	// Wait for a running flush: after the rename it would not find the files.
-	l.flushMu.Lock()
-	defer l.flushMu.Unlock()
-	l.mu.Lock()
-	wasOpen, _ := l.shut()
-	if !wasOpen {
-		l.mu.Unlock()
+	if !l.shut(true) {
 		return errClosed(l.tp.name())
 	}
-	if segments := l.segments.Load(); segments != nil {
-		for _, s := range *segments {
-			s.retire()
-		}
-	}
-	l.mu.Unlock()
-	d.dropLog(l.tp)
-	if err := d.fs.Rename(l.path, d.file(folder)); err != nil {
+	l.retire()
+	if _, err := d.renameIfExists(l.path, d.file(folder)); err != nil {
+		d.mu.Lock()
+		r := d.catalog.slot(l.tp)
+		r.log, r.Files = nil, 0 // the next Open compares the folder with its record
+		d.mu.Unlock()
 		return l.failed("delete", err)
 	}
+	d.dropLog(l.tp)
 	d.namesChanged()
 	return nil
 }
@@ -272,11 +271,11 @@ func (d *Dir) retireLog(l *Log, folder string) error {
 func (d *Dir) dropLog(tp topicPartition) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if r := d.slots[tp]; r != nil {
+	if r := d.catalog.slots[tp]; r != nil {
 		r.log = nil
 	}
 	delete(d.claimed, tp)
-	d.dropCheckpoints(tp)
+	d.catalog.drop(tp)
 }
 
 // CloseAsStray closes a log, renames its folder and keeps it for inspection.

@@ -122,8 +122,7 @@ func TestCleanOpenIsCheap(t *testing.T) {
 	var bytes int64
 	counting := true
 	d = openTestDir(t, vfs.Inject(mem, func(op vfs.Op) error {
-		// Do not count the attempts to open files that do not exist.
-		if counting && !strings.HasSuffix(op.Path, unprovenFile) && !strings.HasSuffix(op.Path, sizesFile) && !strings.HasSuffix(op.Path, summaryFile) {
+		if counting {
 			ops[op.Kind]++
 			if op.Kind == vfs.OpRead {
 				bytes += op.Len

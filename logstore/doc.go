@@ -22,13 +22,12 @@
 //	<dir>/.lock                              flock of the process that uses the directory
 //	<dir>/meta.properties                    node.id, cluster.id, directory.id, version=1
 //	<dir>/.kafka_cleanshutdown               written by Close, removed before the first change
+//	<dir>/log-manifest                       the record of each log; see internal/manifest, and migrate.go for older formats. Kafka has
+//	                                         no such file. The four files below are exports of it
 //	<dir>/recovery-point-offset-checkpoint   for each log: its recovery point; all records below this offset are on disk
 //	<dir>/log-start-offset-checkpoint        for each log: its first offset
 //	<dir>/replication-offset-checkpoint      for each log: its high watermark
 //	<dir>/cleaner-offset-checkpoint          for each compacted log: the first offset that compaction has not cleaned
-//	<dir>/unproven-offset-checkpoint         only after a crash: see [Log.Unproven]. Kafka has no such file
-//	<dir>/segment-size-checkpoint            for each log: the bytes of its flushed segments; see sizes.go. Kafka has no such file
-//	<dir>/log-summary-checkpoint             for each log that has not changed since it was closed; see summary.go. Kafka has no such file
 //	<dir>/<topic>-<partition>/               a log, or a link to one. A suffix marks other folders: .<id>-delete is a deleted log,
 //	                                         .<id>-stray is a log that belongs to no replica, and .<id>-future is a
 //	                                         copy of a log that moves to this directory (see future.go)
@@ -42,10 +41,19 @@
 //	  partition.metadata                     the topic's id
 //	  *.deleted, *.tmp                       left by a deletion or an atomic replacement; removed when the log opens
 //	  *.cleaned, *.swap                      new segments made by compaction; see swap.go
+//	  *.stray                                files that do not belong to the log; see folder.go
 //
 // The offset index gets one entry for about every index.interval.bytes of batches. A .log may have preallocated blocks
 // after its end. The file length never includes them. The larger the file is, the more blocks are preallocated.
-// A last segment of at most 4 KiB may have no indexes and no snapshot at its end; see log_close.go.
+// A last segment of at most 4 KiB may have no indexes and no snapshot at its end; see rest.go.
+//
+// # The order of writes
+//
+// A record never promises more than the disk has. So what adds to a log goes to the folder first: an append or a roll leaves the manifest
+// alone, a later commit lists what a flush has made durable, and recovery adopts the rest. What takes from a log goes to the manifest first:
+// a truncation saves the lower recovery point, and the names .deleted and .swap stay until the record is saved. A commit removes the
+// clean-shutdown file, syncs the manifest, and then exports the offsets that have fallen; the others follow at the next Checkpoint. Close
+// flushes, commits, exports, and writes the clean-shutdown file last.
 //
 // # Invariants
 //
@@ -59,7 +67,7 @@
 //     producer snapshots and file names. Before data below the recovery point is rewritten, the recovery point moves
 //     back, in memory and on disk. Recovery trusts everything below the recovery point and reads everything above it.
 //     So a recovery reads only the bytes that were appended since the last flush.
-//   - A log whose summary agrees with the checkpoints and with stat sleeps until its first use, also after a crash; see
+//   - A log whose record agrees with stat sleeps until its first use, also after a crash; see
 //     sleep.go. Of each other log, a start after a clean shutdown reads only the last few KiB, and its transaction
 //     indexes. It writes and syncs nothing. The clean-shutdown file stays until the first change. A leader epoch without
 //     records is no change.
@@ -74,7 +82,7 @@
 //     process gets no SIGBUS.
 //   - If this process did not write a batch, it checks the checksum of the batch before the first reader gets it; see
 //     verify.go.
-//   - An idle log has no open file and no mapping after a minute or two. A log never has a goroutine. [OpenFiles]
+//   - An idle log is flushed and sleeps again after a minute or two. A log never has a goroutine. [OpenFiles]
 //     limits the number of open files and mappings. A directory has one goroutine, or none with
 //     DirOptions.Manual; see worker.go.
 //   - No size that is read from a file is trusted. No allocation is larger than the file. Files that are read
@@ -94,7 +102,7 @@
 // reserved space, appends fail with [ErrNoSpace] until there is space again; see [Log.Trim]. After any other I/O error
 // the [Dir] goes offline; see [ErrOffline]. Other directories stay online. Errors that wrap ErrNoSpace, ErrOffline or
 // [ErrClosed] also wrap kerr.KafkaStorageError. If a reader finds corrupt bytes, it gets kerr.CorruptMessage, and the
-// broker logs one line with file and position.
+// broker logs one line with file and position. Damage never takes a directory offline; see [Log.Damage].
 //
 // # Concurrency
 //
@@ -106,15 +114,15 @@
 //	Log.flushMu    one flush, truncation, swap or deletion at a time; may be held during a sync
 //	Log.mu         the writer lock; not held during a sync, except in segment.truncate and after a failed write
 //	Log.wakeMu     held while a sleeping log is loaded
+//	usage.mu       who holds the loaded state; only Dir.mu is taken under it
 //	segment.mu     sizes, indexes and file handles of one segment; not held while records are read
 //	OpenFiles.mu   the segments with open files; while it is held, segment.mu is locked only with TryLock
 //	purgeState.mu  the purges of a log; held while their file is read for the first time
 //	handle.mu, diskSpace.mu, worker.mu, groupCommit.mu, Log.hwMu, epoch.Cache.mu, Dir.mu
 //	               leaves: code that holds one of these locks takes no other lock
 //
-// Dir.checkpointMu, Dir.cleanFileMu, Dir.metaMu and Dir.nameMu stay locked while the files that they guard are synced.
-// A checkpoint may be written under Log.flushMu or Log.wakeMu. Of these four locks, only cleanFileMu may be taken under Log.mu:
-// before the first change of a log, the clean-shutdown file is removed.
+// Callers that need a sync of the manifest, of the directory or of meta.properties share it or take turns; nobody else waits for them. A
+// commit may run under Log.flushMu or Log.wakeMu, and takes neither these nor Log.mu.
 //
 // # Tests of the promises in docs/durability.md
 //
@@ -123,6 +131,7 @@
 //   - Truncated records never return below the log start: TestTruncatedTxnStaysGone. They lend no header to others: TestTornHeaderAfterTruncation.
 //   - A full disk: TestDiskFull, TestReserveHolds. Retention frees space on it: TestTrim, TestTrimSurvivesCrashes.
 //   - A failing disk: TestEveryFault, TestFailedSync. Missing files: TestShortfall. A flipped bit: TestFlippedBit.
+//   - The manifest: TestHistories cuts the power before each of its writes. TestDamagedManifest, TestCopyInTwoPasses, TestCostFollowsChange.
 //   - Sleeping logs: TestSummaryHidesNoLoss, TestLossInSleep, TestEveryFaultOfSleepingLog. TestHistories compares each with a full load.
 //   - A crash during compaction or retention: TestCleanSurvives, TestCleanIO. testdata/io.txt has the order of all writes.
 //   - Followers that miss tombstones or diverge: TestPurgeLimits, TestPurgeSurvivesCrashes, testdata/follower-epochs.txt.

@@ -28,9 +28,10 @@ func AppendEpochRun(runs []EpochRun, b batch.Batch) []EpochRun {
 // epochs from the batches. With wrong epochs, followers would truncate too much or too little, and consumers would not
 // detect truncations correctly.
 func (l *Log) CheckEpochs(runs []EpochRun) (rebuilt bool, err error) {
-	if err := l.usable(); err != nil {
+	if err := l.use(); err != nil {
 		return false, err
 	}
+	defer l.release()
 	start, wrong := l.logStart.Load(), false
 	for _, r := range runs {
 		if r.Last < start {

@@ -159,8 +159,9 @@ func (o *OpenFiles) closeIdle(now time.Time, interval time.Duration) {
 // is not reached.
 const idleInterval = time.Minute
 
-// closeIdleFiles runs closeIdle regularly.
+// closeIdleFiles runs closeIdle and SleepIdle regularly.
 func (d *Dir) closeIdleFiles() {
 	d.o.Files.closeIdle(d.o.Now(), idleInterval-idleInterval/10)
+	d.SleepIdle()
 	d.after(idleInterval.Milliseconds(), d.closeIdleFiles)
 }

@@ -55,10 +55,14 @@ func (l *Log) flushTo(offset int64) error {
 	if l.recoveryPoint.Load() >= offset && l.gapEnd.Load() > offset {
 		return nil
 	}
+	if err := l.use(); err != nil {
+		return err
+	}
+	defer l.release()
 	return l.flushes.do(func() error {
 		l.flushMu.Lock()
 		defer l.flushMu.Unlock()
-		if err := l.usable(); err != nil {
+		if err := l.online(); err != nil {
 			return err
 		}
 		if err := l.flushLocked(); err != nil {
@@ -76,7 +80,7 @@ func (l *Log) saveGap() error {
 	if l.recoveryPoint.Load() < gapEnd {
 		return nil
 	}
-	if err := l.dir.Checkpoint(); err != nil {
+	if err := l.dir.Checkpoint(); err != nil { // with the exports, because a lost manifest must cost no record
 		return err
 	}
 	l.gapEnd.CompareAndSwap(gapEnd, math.MaxInt64) // a roll may have made another gap

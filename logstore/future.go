@@ -181,6 +181,7 @@ func (l *Log) SkipTo(offset int64) error {
 	if err := l.prepareWrite(0); err != nil {
 		return err
 	}
+	defer l.release()
 	l.mu.Lock()
 	err := func() error {
 		defer l.mu.Unlock()
@@ -206,10 +207,14 @@ func (l *Log) SkipTo(offset int64) error {
 // snapshot of the log durable. Flush is not enough: if all records are already on disk, it does nothing, although the
 // folder name and the snapshot are new. After Persist the replaced log can be deleted.
 func (l *Log) Persist() error {
+	if err := l.use(); err != nil {
+		return err
+	}
+	defer l.release()
 	err := l.flushes.do(func() error {
 		l.flushMu.Lock()
 		defer l.flushMu.Unlock()
-		if err := l.usable(); err != nil {
+		if err := l.online(); err != nil {
 			return err
 		}
 		return l.flushLocked()
@@ -217,8 +222,8 @@ func (l *Log) Persist() error {
 	if err != nil {
 		return err
 	}
-	// Without a new checkpoint, recovery would remove the snapshot, because it is above the old recovery point.
-	return l.dir.Checkpoint()
+	// Without a new record, recovery would remove the snapshot, because it is above the old recovery point.
+	return l.dir.save(l)
 }
 
 // errBusy is the error of ReplaceCurrent if a flush or a cleaning holds a lock. ReplaceCurrent does not wait for this
@@ -236,8 +241,11 @@ func IsBusy(err error) bool { return errors.Is(err, errBusy) }
 // Errors: an error for which IsBusy is true; kerr.KafkaStorageError. After an error nothing has changed, but the
 // directory of the future log may be offline.
 func (l *Log) ReplaceCurrent(other *Log) error {
-	if err := cmp.Or(l.wake(), other.wake()); err != nil {
-		return err
+	for _, log := range [...]*Log{l, other} {
+		if err := log.use(); err != nil {
+			return err
+		}
+		defer log.release()
 	}
 	if !l.cleanMu.TryLock() {
 		return errBusy
@@ -249,7 +257,7 @@ func (l *Log) ReplaceCurrent(other *Log) error {
 	defer l.flushMu.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.usable(); err != nil {
+	if err := l.online(); err != nil {
 		return err
 	}
 	if end, want := l.logEnd.Load(), other.logEnd.Load(); end != want {

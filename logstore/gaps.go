@@ -22,9 +22,10 @@ import (
 func (l *Log) FillGaps() error {
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
-	if err := l.usable(); err != nil {
+	if err := l.use(); err != nil {
 		return err
 	}
+	defer l.release()
 	segments := *l.segments.Load()
 	for i, s := range segments[:len(segments)-1] {
 		if err := l.fillGap(s, segments[i+1].base); err != nil {
@@ -91,9 +92,10 @@ func (l *Log) CertainEndForEpoch(epoch int32) (foundEpoch int32, end int64, err 
 		return foundEpoch, end, nil
 	}
 	for end > l.logStart.Load() {
-		if err := l.usable(); err != nil {
+		if err := l.use(); err != nil {
 			return 0, 0, err
 		}
+		defer l.release()
 		segments := *l.segments.Load()
 		s := segments[segmentAt(segments, end-1)]
 		_, last, err := s.truncationPoint(end)

@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"testing/fstest"
@@ -56,7 +57,7 @@ func TestLostCheckpoint(t *testing.T) {
 				}
 				killed := mem.Clone()
 				d.Close()
-				if err := lose(killed); err != nil {
+				if err := errors.Join(lose(killed), killed.Remove("/data/"+manifestFile)); err != nil {
 					t.Fatal(err)
 				}
 				d = openTestDirManual(t, killed, &clock{startMs})

@@ -10,6 +10,7 @@ import (
 // check compares all results of the log's methods with the model.
 func (h *history) check() {
 	t := h.t
+	h.fatalIf(h.log.Load())
 	var want []batch.Batch
 	for _, b := range h.batches {
 		if b.LastOffset() >= h.start {

@@ -13,6 +13,7 @@ func (h *history) key() []byte { return []byte{'k', byte('a' + h.rng.IntN(12))} 
 
 // clean runs a cleaning and applies it to the model. The cleaner's map may be too small for all dirty keys.
 func (h *history) clean() {
+	h.fatalIf(h.log.Load())
 	if !h.cfg.Compact {
 		return
 	}

@@ -59,11 +59,12 @@ func firstSeed() uint64 {
 }
 
 // tally counts the events in all histories.
-type tally struct{ histories, steps, stops, kills, crashes, faults, offline, full, refused, asleep int }
+type tally struct{ histories, steps, stops, kills, crashes, faults, offline, full, refused, asleep, slept, cuts, migrations int }
 
 func (n tally) String() string {
 	return fmt.Sprintf("%d histories of %d steps, %d stops, %d kills, %d crashes, %d injected faults of which %d took the directory offline, "+
-		"%d full disks with %d refused appends, %d starts from a summary", n.histories, n.steps, n.stops, n.kills, n.crashes, n.faults, n.offline, n.full, n.refused, n.asleep)
+		"%d full disks with %d refused appends, %d starts from a record, %d sleeps, %d migrations, %d power failures at writes of the manifest",
+		n.histories, n.steps, n.stops, n.kills, n.crashes, n.faults, n.offline, n.full, n.refused, n.asleep, n.slept, n.migrations, n.cuts)
 }
 
 // history has a log and the model of its expected state.
@@ -79,6 +80,7 @@ type history struct {
 	steps    []string // printed after a failure
 	ran      *tally
 	fault    fault
+	cuts     cuts
 	together bool // Close syncs the volume
 
 	batches []batch.Batch // all batches that were written, ascending, including batches below the log start
@@ -131,6 +133,7 @@ func runHistory(t *testing.T, seed uint64, ran *tally) {
 			t.Logf("replay: go test ./logstore -run TestHistories -seed %d -steps %d", seed, *historySteps)
 		}
 	}()
+	h.cuts = cuts{seed: seed, rng: rand.New(rand.NewPCG(seed, 2))}
 	h.spent = map[sequenceRange]bool{}
 	h.cfg = smallConfig()
 	h.cfg.SegmentBytes = 500 + h.rng.IntN(4000)
@@ -175,10 +178,12 @@ func (h *history) fatalIf(err error) {
 }
 
 func (h *history) open(mem *vfs.Mem) {
+	h.maybeOlderFormat(mem)
 	d, err := h.openDir(mem)
 	h.fatalIf(err)
 	h.dir = withSmallMappings(d)
 	d.RecordSizes()
+	d.manifest.slack = 300
 	if h.together {
 		d.manyLogs = 1
 	}
@@ -191,17 +196,19 @@ func (h *history) open(mem *vfs.Mem) {
 }
 
 func (h *history) openDir(mem *vfs.Mem) (*Dir, error) {
-	return OpenDir(vfs.Inject(mem, h.fault.inject), "/data", DirOptions{NodeID: 1, Now: h.clk.now, ProducerIDExpirationMs: math.MaxInt64, Manual: true,
+	return OpenDir(vfs.Inject(mem, func(op vfs.Op) error { return h.watch(mem, op) }), "/data", DirOptions{NodeID: 1, Now: h.clk.now, ProducerIDExpirationMs: math.MaxInt64, Manual: true,
 		Random: func(n int64) int64 { return n / 2 }, Logger: slog.New(slog.NewTextHandler(h.t.Output(), &slog.HandlerOptions{Level: slog.LevelError + 1}))})
 }
 
 func (h *history) step() {
 	h.ran.steps++
+	defer h.checkCuts(h.promised())
 	h.clk.ms += h.rng.Int64N(50)
 	if h.rng.IntN(5) == 0 {
 		h.note("run the background jobs")
 		h.dir.RunJobs()
 	}
+	h.manifestStep()
 	switch p := h.rng.IntN(100); {
 	case p < 50:
 		h.append()
@@ -231,6 +238,7 @@ func (h *history) step() {
 		start, err := h.log.DeleteRecordsBefore(at)
 		h.fatalIf(err)
 		h.start = start
+		h.saveStart()
 	case p < 79:
 		h.clk.ms += h.rng.Int64N(3000)
 		h.note("retain at %d ms", h.clk.ms-startMs)

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"blumfeld/logstore/checkpoint"
+	"blumfeld/logstore/internal/manifest"
 	"blumfeld/logstore/vfs"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -35,7 +36,7 @@ func (d *Dir) ImportLog(from fs.FS, log FoundLog, indexes bool) error {
 	if _, err := d.fs.Stat(d.file(folder)); err == nil {
 		return fmt.Errorf("%s: %w", d.file(folder), fs.ErrExist)
 	}
-	if err := d.clearStaleCheckpoints(topicPartition{log.Topic, log.Partition}); err != nil {
+	if err := d.clearName(topicPartition{log.Topic, log.Partition}); err != nil {
 		return err
 	}
 	if err := d.importFolder(from, folder, indexes); err != nil {
@@ -47,7 +48,7 @@ func (d *Dir) ImportLog(from fs.FS, log FoundLog, indexes bool) error {
 	// has not filled them yet.
 	if base, ok := lastSegment(from, folder); ok {
 		d.mu.Lock()
-		d.setCheckpointed(recoveryPoints, topicPartition{log.Topic, log.Partition}, base)
+		d.catalog.set(topicPartition{log.Topic, log.Partition}, func(r *manifest.Record) { r.Exists, r.Flushed = true, base })
 		d.mu.Unlock()
 	}
 	return nil

@@ -36,7 +36,7 @@ func (l *Log) copyBatches(folder string, from, end int64) error {
 		if s.Release(); err != nil || len(run) == 0 {
 			return err
 		}
-		if err := l.prepareWrite(len(run)); err != nil { // the metadata store needs the last free space
+		if err := l.dir.space.check(int64(len(run))); err != nil { // the metadata store needs the last free space
 			return err
 		}
 		f, err := l.dir.fs.Create(fileName(folder, batch.Batch(run).BaseOffset(), logSuffix))

@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -11,7 +12,7 @@ import (
 
 	"blumfeld/logstore/checkpoint"
 	"blumfeld/logstore/index"
-	"blumfeld/logstore/producer"
+	"blumfeld/logstore/internal/manifest"
 	"blumfeld/logstore/vfs"
 	"blumfeld/protocol/batch"
 
@@ -27,71 +28,42 @@ import (
 //
 // If `whole` is true, `load` returns a *Shortfall instead of accepting one.
 func (l *Log) load(clean, whole bool) error {
-	l.loaded = &loaded{producers: producer.NewState(&l.dir.producers)}
-	entries, err := l.dir.fs.ReadDir(l.path)
-	if errors.Is(err, fs.ErrNotExist) && !l.waking {
+	f, err := l.readFolder(l.dir.record(l.tp), clean, whole)
+	if errors.Is(err, errNoFolder) {
 		return l.create()
 	}
+	if err == nil {
+		err = l.loadSegments(f, whole)
+	}
 	if err != nil {
 		return err
 	}
-	l.linked = slices.ContainsFunc(entries, func(e vfs.Entry) bool { return e.IsLink })
-	if err := l.loadTopicID(entries, whole); err != nil {
-		return err
-	}
-	files, err := l.statSegments(entries)
-	if err != nil {
-		return err
-	}
-	if short := l.checkFiles(files, clean); short != nil {
-		if whole {
-			return short
-		}
-		if err := l.dir.dropSizes(l.tp); err != nil {
+	// A record must list no segment above the recovery point, because a truncation there saves nothing.
+	if l.recoveryPoint.Load() < f.Flushed || f.layout.Coarse && !f.clean && l.changed.Load() {
+		if err := l.dir.save(l); err != nil {
 			return err
 		}
 	}
-	flushed := l.recoveryPoint.Load()
-	if !clean && endWasDeleted(files) {
-		flushed = 0
+	var deleted []string
+	for _, s := range f.files {
+		if s.deleted && f.clean {
+			err = cmp.Or(err, l.dir.removeIfExists(l.file(s.name)))
+		} else if s.deleted {
+			deleted = append(deleted, l.file(s.name))
+		}
 	}
-	if err := l.loadSegments(entries, files, clean, whole, flushed); err != nil {
-		return err
+	if len(deleted) > 0 {
+		if err = l.removeDeleted(deleted); isNoSpace(err) {
+			return nil
+		}
 	}
-	return l.removeDeleted(files, clean)
+	return err
 }
 
-// removeDeleted removes the .log.deleted files of an earlier run. Until the log is loaded, they explain why it has less than the
-// checkpoints say.
-func (l *Log) removeDeleted(files []segmentFile, clean bool) error {
-	deleted := slices.DeleteFunc(files, func(f segmentFile) bool { return !f.deleted })
-	if len(deleted) > 0 && !clean {
-		if err := errors.Join(l.dir.dropSizes(l.tp), l.releaseSizes()); err != nil {
-			return err
-		}
-	}
-	for _, f := range deleted {
-		if err := l.dir.removeIfExists(l.file(f.name)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// loadSegments is the main part of `load`. The log must reach the offset `flushed` if `whole` is true.
-func (l *Log) loadSegments(entries []vfs.Entry, files []segmentFile, clean, whole bool, flushed int64) error {
-	if swapped, err := l.completeSwaps(entries); err != nil {
-		return err
-	} else if swapped {
-		if entries, err = l.dir.fs.ReadDir(l.path); err != nil {
-			return err
-		}
-		if files, err = l.statSegments(entries); err != nil {
-			return err
-		}
-	}
-	l.listSnapshots(entries)
-	segments, needTxnIndex, err := l.listSegments(entries, files)
+// loadSegments is the main part of `load`. The log must reach its recovery point if `whole` is true.
+func (l *Log) loadSegments(f folder, whole bool) error {
+	clean := f.clean
+	segments, needTxnIndex, err := l.listSegments(f.entries, f.files)
 	if err != nil {
 		return err
 	}
@@ -120,18 +92,13 @@ func (l *Log) loadSegments(entries []vfs.Entry, files []segmentFile, clean, whol
 			recoveredFrom = last.base
 		}
 	}
-	if whole {
-		if err := l.checkEnd(flushed); err != nil {
+	if whole && (clean || !endWasDeleted(f.files)) {
+		if err := l.checkEnd(f.Flushed); err != nil {
 			return err
 		}
 	}
-	segments = *l.segments.Load()
-	for _, s := range segments {
-		if s.size > 0 && (!s.offsets.Exists() || !s.times.Exists()) && !(s == last && s.isBare()) {
-			if err := l.rebuildIndexes(s); err != nil {
-				return err
-			}
-		}
+	if err := l.loadIndexes(); err != nil {
+		return err
 	}
 	last = l.active()
 	_, end := last.extent()
@@ -145,9 +112,9 @@ func (l *Log) loadSegments(entries []vfs.Entry, files []segmentFile, clean, whol
 	l.logEnd.Store(end)
 	l.highWatermark.Store(max(start, min(l.highWatermark.Load(), end)))
 	if clean && !l.endRecovered {
-		l.recoveryPoint.Store(max(l.recoveryPoint.Load(), end)) // lowerCheckpoints lowers it on disk too
+		l.recoveryPoint.Store(max(l.recoveryPoint.Load(), end)) // lowerToEnd lowers it on disk too
 	}
-	if err := l.dir.lowerCheckpoints(l, end); err != nil {
+	if err := l.lowerToEnd(end); err != nil {
 		return err
 	}
 	if !clean {
@@ -156,6 +123,24 @@ func (l *Log) loadSegments(entries []vfs.Entry, files []segmentFile, clean, whol
 	l.epochs.TruncateFromStart(start) // first, so that the result is the same with a file from before the last deletion
 	l.epochs.TruncateFromEnd(end)
 	l.Prove(min(l.unproven.Load()-1, max(start, recoveredFrom)))
+	return l.loadProducers(f, recoveredFrom, needTxnIndex)
+}
+
+// loadIndexes rebuilds the missing indexes.
+func (l *Log) loadIndexes() error {
+	for _, s := range *l.segments.Load() {
+		if s.size > 0 && (!s.offsets.Exists() || !s.times.Exists()) && (s != l.active() || !s.isBare()) {
+			if err := l.rebuildIndexes(s); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// loadProducers ends a load with the producers and the transaction indexes.
+func (l *Log) loadProducers(f folder, recoveredFrom int64, needTxnIndex []*segment) error {
+	l.active().jitterMs = l.jitter()
 	if err := l.reloadProducers(recoveredFrom); err != nil {
 		return err
 	}
@@ -163,11 +148,17 @@ func (l *Log) loadSegments(entries []vfs.Entry, files []segmentFile, clean, whol
 		return err
 	}
 	for _, s := range needTxnIndex {
-		if err := l.restoreTxnIndex(s, clean); err != nil {
+		if err := l.restoreTxnIndex(s, f.clean); err != nil {
 			return err
 		}
 	}
-	for _, s := range segments {
+	for _, s := range *l.segments.Load() {
+		// A missing index would show aborted records, and one from before a cleaning would hide committed ones.
+		if want, ok := f.listed(s.base, s.size); ok && want.TxnIndex != s.hasTxnIndex() && s.next <= recoveredFrom {
+			if err := l.restoreTxnIndex(s, false); err != nil {
+				return err
+			}
+		}
 		s.mu.Lock()
 		err := s.flushIndexes()
 		s.mu.Unlock()
@@ -188,7 +179,7 @@ func (l *Log) create() error {
 	if err := l.markChanged(); err != nil {
 		return err
 	}
-	if err := l.dir.clearStaleCheckpoints(l.tp); err != nil {
+	if err := l.dir.clearName(l.tp); err != nil {
 		return err
 	}
 	err := l.dir.fs.Mkdir(l.path)
@@ -204,16 +195,14 @@ func (l *Log) create() error {
 	if err := l.writeTopicID(); err != nil {
 		return err
 	}
-	l.recoveryPoint.Store(0)
-	l.logStart.Store(0)
-	l.cleanedTo.Store(-1)
+	l.restore(manifest.Log{})
 	return l.resetTo(0, 0)
 }
 
-// loadEmpty starts a log without segments at the given offset. It lowers the checkpoints. Otherwise recovery would
+// loadEmpty starts a log without segments at the given offset. It lowers the recovery point. Otherwise recovery would
 // trust new records that are not on disk yet.
 func (l *Log) loadEmpty(start int64) error {
-	if err := errors.Join(l.markChanged(), l.dir.lowerCheckpoints(l, start)); err != nil {
+	if err := errors.Join(l.markChanged(), l.lowerToEnd(start)); err != nil {
 		return err
 	}
 	return l.startOver(start, start)
@@ -412,6 +401,26 @@ func (s *segment) eachHeader(visit func(batch.Batch) bool) error {
 	}
 }
 
+// maxBareBytes limits a bare segment: a last segment without index files. `load` reads its batch headers instead. That is about as much
+// as it reads after the last entry of an index.
+const maxBareBytes = 4096
+
+func (s *segment) isBare() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for x := range s.indexes() {
+		if x.Exists() || x.Size() > 0 {
+			return false
+		}
+	}
+	return s.size <= maxBareBytes && s.allocated == s.size
+}
+
+func (l *Log) isOneBareSegment() bool {
+	segments := *l.segments.Load()
+	return len(segments) == 1 && segments[0].isBare()
+}
+
 // loadEnd finds the end of the last segment after a clean shutdown. It reads from the last index entry on. If the files
 // are damaged or incomplete, it recovers the segment.
 func (l *Log) loadEnd(s *segment) error {
@@ -424,13 +433,6 @@ func (l *Log) loadEnd(s *segment) error {
 		return err
 	}
 	l.logger().Warn("segment is damaged although the shutdown was clean", "segment", s.path(), "err", err)
-	if l.waking { // the log is in use, and must not get shorter. Only its indexes can be repaired
-		if err := l.rebuildIndexes(s); err != nil {
-			// The next attempt must not take the unfinished indexes for whole ones.
-			return errors.Join(err, l.dir.removeIfExists(s.offsets.Path), l.dir.removeIfExists(s.times.Path))
-		}
-		return s.loadEnd()
-	}
 	if err := l.markChanged(); err != nil {
 		return err
 	}
@@ -438,7 +440,7 @@ func (l *Log) loadEnd(s *segment) error {
 	// recovery point becomes the base of this segment and not 0. lowerRecoveryPoint can only lower it, so raise it
 	// first.
 	l.recoveryPoint.Store(math.MaxInt64)
-	if err := l.dir.lowerRecoveryPoint(l, s.base); err != nil {
+	if err := l.lowerRecoveryPoint(s.base); err != nil {
 		return err
 	}
 	l.endRecovered = true

@@ -30,10 +30,6 @@ type Log struct {
 	purge         purgeState
 	cleanMu       sync.Mutex                         // held by a cleaning; taken before flushMu
 	flushMu       sync.Mutex                         // one flush or truncation at a time; taken before mu
-	truncatedTo   int64                              // lowest offset of a truncation since the last cleaning began; guarded by flushMu
-	flushes       groupCommit                        // callers that wait for a flush; taken before flushMu
-	changed       atomic.Bool                        // the log was changed since it was opened
-	namesDirty    atomic.Bool                        // names in the folder were changed since its last sync
 	closed        atomic.Bool                        // set under mu
 	cleanBlockers atomic.Int32                       // above 0 while the log closes or its cleaning is paused
 	cancelClean   atomic.Pointer[context.CancelFunc] // cancels the running cleaning
@@ -41,16 +37,8 @@ type Log struct {
 	cleanDue      atomic.Bool                        // see Cleaning
 	lastFlush     atomic.Int64                       // time of the last flush, ms
 
-	deletions atomic.Int32 // deletions of segments whose files are not removed yet
-
-	summary atomic.Pointer[storedSummary] // nil from the first change on; set under Dir.mu
-	asleep  atomic.Pointer[storedSummary] // while it is set, the log has no segments and no producers; see sleep.go
-	wakeMu  sync.Mutex
-	waking  bool // this Log only loads the files for a sleeping one
-
-	// segments are sorted by base offset. A log has at least one segment. The slice is never changed in place: writers
-	// replace it under mu, and readers load it without a lock.
-	segments atomic.Pointer[[]*segment]
+	usage  usage // see sleep.go
+	wakeMu sync.Mutex
 
 	// The offsets of the log. They are written under mu (highWatermark and firstUnreplicated under hwMu) and read
 	// without a lock. If a reader sees a value of logEnd, all batches below this offset are written.
@@ -66,16 +54,26 @@ type Log struct {
 	cut               unsyncedCut
 
 	mu      sync.Mutex // the writer lock
-	*loaded            // nil until the log is awake; mu guards the fields that change after `load`
+	*loaded            // nil while the log sleeps
 
 	hwMu             sync.Mutex        // a leaf lock: no other lock is taken while it is held
 	unreplicatedTxns []unreplicatedTxn // ended transactions with a marker at or above the high watermark, sorted by marker
 
-	reports damageReports
+	reports   damageReports
+	shortfall atomic.Pointer[Shortfall] // the log could not wake
 }
 
 // loaded is the part of a Log that comes from its files. A sleeping log does not need its memory.
 type loaded struct {
+	// segments are sorted by base offset. A log has at least one segment. The slice is never changed in place: writers
+	// replace it under mu, and readers load it without a lock.
+	segments    atomic.Pointer[[]*segment]
+	truncatedTo int64       // lowest offset of a truncation since the last cleaning began; guarded by flushMu
+	flushes     groupCommit // callers that wait for a flush; taken before flushMu
+	changed     atomic.Bool // the log was changed since it was loaded
+	namesDirty  atomic.Bool // names in the folder were changed since its last sync
+
+	// Log.mu guards the fields below that change after `load`.
 	producers         producer.State
 	snapshots         []int64     // offsets of the .snapshot files, ascending
 	lastSnapshot      int64       // offset that needs no new snapshot: it has one, or the producer state is empty
@@ -107,9 +105,12 @@ func (l *Log) SetConfig(c Config) { l.cfg.Store(l.dir.share(c)) }
 
 // Size returns the size of all batches in bytes.
 func (l *Log) Size() int64 {
-	if s := l.asleep.Load(); s != nil {
-		return s.size
+	if !l.hold() {
+		l.usage.mu.Lock()
+		defer l.usage.mu.Unlock()
+		return l.usage.size
 	}
+	defer l.release()
 	var sum int64
 	for _, s := range *l.segments.Load() {
 		size, _ := s.extent()
@@ -134,7 +135,7 @@ func (l *Log) EndOffsetForEpoch(epoch int32) (foundEpoch int32, end int64) {
 // Usually the newest epoch shows where two logs diverge (KIP-101). This is not certain after a power failure. The power
 // failure can bring back truncated records, and also keep records that were written after the truncation. The epochs of
 // all these records ascend, so recovery does not notice that some of the records were truncated. Such records are
-// possible only above the recovery point, and only where a new leader epoch begins. A checkpoint file stores the result
+// possible only above the recovery point, and only where a new leader epoch begins. The manifest stores the result
 // of Unproven, so that it survives another restart.
 func (l *Log) Unproven() (offset int64, ok bool) {
 	offset = l.unproven.Load()
@@ -160,25 +161,21 @@ func (l *Log) AssignEpochStart(epoch int32, offset int64) error {
 	}
 	// A start forgets an epoch without records. So an election changes no file of an idle log.
 	if epoch < latest || offset < l.logEnd.Load() {
-		if err := l.wake(); err != nil {
+		if err := l.useToChange(); err != nil {
 			return err
 		}
-		if err := l.markChanged(); err != nil {
-			return err
-		}
+		defer l.release()
 	}
 	l.epochs.Assign(epoch, offset)
 	return nil
 }
 
-// Load reads the files of an idle log now instead of at its first use.
-func (l *Log) Load() error { return l.wake() }
-
 // Producers returns the producers in the log, sorted by id. It returns nil if Load fails.
 func (l *Log) Producers() []ProducerState {
-	if l.wake() != nil {
+	if l.use() != nil {
 		return nil
 	}
+	defer l.release()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.producers.Describe()
@@ -186,9 +183,10 @@ func (l *Log) Producers() []ProducerState {
 
 // ExpireProducers forgets producers that wrote nothing for producer.id.expiration.ms. `now` is the current time in ms.
 func (l *Log) ExpireProducers(now int64) {
-	if l.asleep.Load() != nil {
+	if !l.hold() {
 		return // `load` leaves them out
 	}
+	defer l.release()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.producers.Expire(now)
@@ -215,20 +213,55 @@ func segmentAt(segments []*segment, offset int64) int {
 	return max(0, lo-1)
 }
 
-// usable is like `online`, but also wakes the log. Call it before the use of segments or producers.
-func (l *Log) usable() error {
-	if err := l.online(); err != nil {
-		return err
+// useToChange is `use` and markChanged.
+func (l *Log) useToChange() error {
+	err := l.use()
+	if err == nil {
+		if err = l.markChanged(); err != nil {
+			l.release()
+		}
 	}
-	return l.wake()
+	return err
 }
 
-// online returns an error if the log is closed or its directory is offline.
+// online returns an error if the log is closed, if it could not wake, or if its directory is offline.
 func (l *Log) online() error {
 	if l.closed.Load() {
 		return errClosed(l.tp.name())
 	}
+	if short := l.shortfall.Load(); short != nil {
+		return short
+	}
 	return l.dir.usable()
+}
+
+// shut makes all further operations fail, and waits for the running ones that change files. It reports whether the log was open.
+func (l *Log) shut(deleted bool) bool {
+	l.stopCleaning()
+	defer l.cleanMu.Unlock()
+	for _, mu := range [...]*sync.Mutex{&l.flushMu, &l.mu, &l.wakeMu, &l.usage.mu} {
+		mu.Lock()
+		defer mu.Unlock()
+	}
+	wasOpen := !l.closed.Swap(true)
+	if wasOpen {
+		l.usage.used = deleted // a deleted log must not come to rest, and any other must
+	}
+	return wasOpen
+}
+
+// retire releases the files of a log that is shut.
+func (l *Log) retire() {
+	if l.hold() {
+		defer l.release()
+		retireAll(*l.segments.Load())
+	}
+}
+
+func retireAll(segments []*segment) {
+	for _, s := range segments {
+		s.retire()
+	}
 }
 
 // openFile opens or creates a file of a segment.
@@ -253,7 +286,7 @@ func (l *Log) rename(oldName, newName string) error {
 // kerr.Error is returned unchanged.
 func (l *Log) failed(doing string, err error) error {
 	if d, ok := errors.AsType[*damage](err); ok {
-		l.reports.report(l.logger(), d)
+		l.report(d)
 	}
 	var code *kerr.Error
 	if err == nil || errors.As(err, &code) {
@@ -278,7 +311,7 @@ func (l *Log) failedHalfway(doing string, err error) error {
 	return l.failed(doing, err)
 }
 
-// markChanged is called before the first change since the log was opened. It removes the clean-shutdown file of the
+// markChanged is called before the first change since the log was loaded. It removes the clean-shutdown file of the
 // directory.
 func (l *Log) markChanged() error {
 	if l.changed.Load() {
@@ -287,7 +320,6 @@ func (l *Log) markChanged() error {
 	if err := l.dir.removeCleanShutdownFile(); err != nil {
 		return err
 	}
-	l.setSummary(nil)
 	l.changed.Store(true)
 	return nil
 }

@@ -56,6 +56,7 @@ func openTestLog(t testing.TB, d *Dir, cfg Config) *Log {
 	if err != nil {
 		t.Fatal(err)
 	}
+	must(t, l.Load())
 	return l
 }
 

@@ -13,8 +13,12 @@ import (
 // the last entry of the time index that is before `ms`, and reads batch headers until a batch has such a timestamp.
 // Then it reads the records of this batch. If these records are below the log start, the search continues after them.
 func (l *Log) OffsetForTimestamp(ms int64) (TimestampOffset, bool, error) {
+	if err := l.use(); err != nil {
+		return TimestampOffset{}, false, err
+	}
+	defer l.release()
 	for {
-		if err := l.usable(); err != nil {
+		if err := l.online(); err != nil {
 			return TimestampOffset{}, false, err
 		}
 		start := l.logStart.Load()
@@ -104,8 +108,12 @@ func (s *segment) lastTimeBelow(ms int64) (int64, error) {
 // MaxTimestampOffset returns the first record with the largest timestamp of the log. It returns false if no record has
 // a timestamp.
 func (l *Log) MaxTimestampOffset() (TimestampOffset, bool, error) {
+	if err := l.use(); err != nil {
+		return TimestampOffset{}, false, err
+	}
+	defer l.release()
 	for {
-		if err := l.usable(); err != nil {
+		if err := l.online(); err != nil {
 			return TimestampOffset{}, false, err
 		}
 		segments := *l.segments.Load()

@@ -30,9 +30,10 @@ func (d *Dir) SetTransactionVerification(enabled bool) { d.producers.Verificatio
 //
 // Errors: kerr.InvalidProducerEpoch if the epoch was fenced; kerr.KafkaStorageError.
 func (l *Log) BeginVerification(producerID int64, epoch int16, firstSequence int32, implicitAdd bool) (v Verification, needed bool, err error) {
-	if err := l.usable(); err != nil {
+	if err := l.use(); err != nil {
 		return Verification{}, false, err
 	}
+	defer l.release()
 	now := l.dir.nowMs()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -56,6 +57,7 @@ func (l *Log) AppendMarker(m Marker, leaderEpoch int32) (AppendInfo, error) {
 	if err := l.prepareWrite(len(b)); err != nil {
 		return AppendInfo{}, err
 	}
+	defer l.release()
 	info := AppendInfo{LogAppendTime: -1}
 	if cfg.LogAppendTime {
 		b.StampLogAppendTime(now)

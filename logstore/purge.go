@@ -117,9 +117,10 @@ func (l *Log) nextPurge(last Purge, end int64) Purge {
 func (l *Log) setPurge(p Purge) error {
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
-	if err := l.usable(); err != nil {
+	if err := l.use(); err != nil {
 		return err
 	}
+	defer l.release()
 	// After a crash, the new file must not describe segments that a truncation has just removed.
 	err := errors.Join(l.markChanged(), l.dir.syncFolder(l.path))
 	if err == nil {

@@ -56,6 +56,12 @@ type readRequest struct {
 }
 
 func (l *Log) read(r readRequest) (Slice, error) {
+	held := false
+	defer func() {
+		if held {
+			l.release()
+		}
+	}()
 	for {
 		if err := l.online(); err != nil {
 			return Slice{}, err
@@ -69,8 +75,11 @@ func (l *Log) read(r readRequest) (Slice, error) {
 		if r.from >= r.limit || r.maxBytes <= 0 && !r.minOneBatch {
 			return Slice{}, nil
 		}
-		if err := l.wake(); err != nil {
-			return Slice{}, err
+		if !held {
+			if err := l.use(); err != nil {
+				return Slice{}, err
+			}
+			held = true
 		}
 		segments := *l.segments.Load()
 		at := segmentAt(segments, r.from)

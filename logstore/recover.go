@@ -145,7 +145,7 @@ func (l *Log) recoverSegment(s *segment, point int64, callerSyncs bool) (truncat
 		if mustLower && s.sinceIndex > int64(cfg.IndexIntervalBytes) && b.LastOffset() < point {
 			// The next index entry is below the recovery point, and a later recovery would trust it. It is not synced
 			// yet, so lower the recovery point first.
-			if err := l.dir.lowerRecoveryPoint(l, s.base); err != nil {
+			if err := l.lowerRecoveryPoint(s.base); err != nil {
 				return false, err
 			}
 			mustLower = false

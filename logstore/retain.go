@@ -1,9 +1,13 @@
 package logstore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
+
+	"blumfeld/logstore/vfs"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -14,86 +18,46 @@ import (
 // of deleted segments. It never deletes records at or above the high watermark. If the active segment must be deleted
 // too, Retain first begins a new segment.
 //
-// Kafka's UnifiedLog.deleteOldSegments has the same rules. Without cleanup.policy=delete only segments below the log
-// start are deleted.
+// Without cleanup.policy=delete only segments below the log start are deleted.
 func (l *Log) Retain(now int64) (deletedSegments int, err error) {
-	if l.sleepsThroughRetention(now) {
-		return 0, l.online()
-	}
-	if err := l.usable(); err != nil {
+	if err := l.online(); err != nil {
 		return 0, err
 	}
-	cfg := l.cfg.Load()
+	n, err := l.dueSegments(now)
+	if n == 0 && err == nil {
+		return 0, nil
+	}
+	if err := l.useToChange(); err != nil {
+		return 0, err
+	}
+	defer l.release()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed.Load() {
 		return 0, errClosed(l.tp.name())
 	}
-	start := l.logStart.Load()
-	n, err := l.deleteOldest(now, func(s *segment, size, upTo int64) (bool, error) {
-		return upTo <= start && s != l.active(), nil
-	})
-	if err != nil || !cfg.Delete {
-		return n, err
+	if n, err = l.dueSegments(now); n > 0 {
+		deleted, deleteErr := l.deleteOldest(now, n)
+		n, err = deleted, cmp.Or(deleteErr, err)
 	}
-	if cfg.RetentionBytes >= 0 {
-		excess := l.Size() - cfg.RetentionBytes
-		more, err := l.deleteOldest(now, func(s *segment, size, _ int64) (bool, error) {
-			if excess-size < 0 {
-				return false, nil
-			}
-			excess -= size
-			return true, nil
-		})
-		n += more
-		if err != nil {
-			return n, err
-		}
-	}
-	if cfg.RetentionMs >= 0 {
-		more, err := l.deleteOldest(now, func(s *segment, _, _ int64) (bool, error) {
-			t, err := s.largestTime()
-			return now-t > cfg.RetentionMs, err
-		})
-		n += more
-		if err != nil {
-			return n, err
-		}
-	}
-	return n, nil
+	return n, l.failed("retention", err)
 }
 
-// deleteOldest deletes the oldest segments until `due` returns false for a segment. The function `due` gets the
-// segment, its size and its end offset. The caller holds mu.
-func (l *Log) deleteOldest(now int64, due func(s *segment, size, upTo int64) (bool, error)) (int, error) {
+// dueSegments returns how many segments Retain deletes. It wakes no log.
+func (l *Log) dueSegments(now int64) (int, error) {
+	rule := l.cfg.Load().retention(l.Offsets(), l.Size(), now)
+	if !l.hold() {
+		list := l.dir.record(l.tp).Layout.Unpack().Segments
+		return rule.segments(list, func(i int) (int64, error) { return recordedTime(list[i].LargestTime) })
+	}
+	defer l.release()
 	segments := *l.segments.Load()
-	hw := l.highWatermark.Load()
-	n := 0
-	for i, s := range segments {
-		size, _ := s.extent()
-		upTo := l.logEnd.Load()
-		last := i == len(segments)-1
-		if !last {
-			upTo = segments[i+1].base
-		}
-		if hw < upTo || last && size == 0 {
-			break
-		}
-		ok, err := due(s, size, upTo)
-		if err != nil {
-			return 0, l.failed("retention", err)
-		}
-		if !ok {
-			break
-		}
-		n++
-	}
-	if n == 0 {
-		return 0, nil
-	}
-	if err := l.markChanged(); err != nil {
-		return 0, err
-	}
+	return rule.segments(describeSegments(segments, math.MaxInt64), func(i int) (int64, error) { return segments[i].largestTime() })
+}
+
+// deleteOldest deletes n segments. The caller holds mu.
+func (l *Log) deleteOldest(now int64, n int) (int, error) {
+	segments := *l.segments.Load()
 	if n == len(segments) {
 		_, base := l.active().extent()
 		if _, err := l.roll(base, now); err != nil {
@@ -116,7 +80,6 @@ func (l *Log) deleteOldest(now int64, due func(s *segment, size, upTo int64) (bo
 // full. Readers can still use open files. The caller holds mu.
 func (l *Log) deleteFiles(segments []*segment) error {
 	var deletedNames []string
-	hadTxnIndex := false
 	markDeleted := func(name string) error {
 		renamed, err := l.dir.renameIfExists(name, name+deletedSuffix)
 		if renamed {
@@ -127,6 +90,7 @@ func (l *Log) deleteFiles(segments []*segment) error {
 	var firstErr error
 	for _, s := range segments {
 		s.retire()
+		l.reports.forget(s.path())
 		if firstErr != nil {
 			continue // after an error keep all later segments, otherwise the next start would find a gap in the log
 		}
@@ -138,7 +102,6 @@ func (l *Log) deleteFiles(segments []*segment) error {
 				firstErr = err
 			}
 		}
-		hadTxnIndex = hadTxnIndex || s.txnIndex != nil
 		l.logger().Info("deleted segment", "segment", s.path())
 	}
 	// A snapshot belongs to the segment with the same base offset. Keep the snapshot of the first remaining segment.
@@ -153,33 +116,38 @@ func (l *Log) deleteFiles(segments []*segment) error {
 	if l.dir.space.refused.Load() {
 		delayMs = 0
 	}
-	l.deletions.Add(1)
+	l.hold() // the removal changes the fingerprint
 	l.dir.after(delayMs, func() {
-		if hadTxnIndex {
-			// A crash can bring back a deleted .log file without its .txnindex file. Only the .txnindex.deleted file
-			// shows this to the next start, which then rebuilds the index. So make the names with the suffix .deleted
-			// durable before the files are removed.
-			if err := l.dir.syncFolder(l.path); err != nil {
-				if !errors.Is(err, fs.ErrNotExist) { // ErrNotExist means that the whole log was deleted, with all its files
-					l.logger().Warn("the files of deleted segments are not removed", "err", l.failed("retention", err))
-				}
-				return
-			}
+		defer l.release()
+		// ErrNotExist means that the whole log was deleted, with all its files.
+		if err := l.removeDeleted(deletedNames); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			l.logger().Warn("the files of deleted segments are not removed", "err", l.failed("retention", err))
 		}
-		if err := l.releaseSizes(); err != nil {
-			if !errors.Is(err, fs.ErrNotExist) {
-				l.logger().Warn("the files of deleted segments are not removed", "err", l.failed("retention", err))
-			}
-			return
-		}
-		for _, name := range deletedNames {
-			if err := l.dir.removeIfExists(name); err != nil {
-				l.logger().Warn("a file of a deleted segment cannot be removed", "file", name, "err", err)
-			}
-		}
-		l.deletions.Add(-1)
 	})
 	return firstErr
+}
+
+// removeDeleted removes .deleted files. Until the folder and the record are durable, their names tell the next start that nothing is lost,
+// and which transaction indexes it must rebuild.
+func (l *Log) removeDeleted(names []string) error {
+	if err := l.dir.syncFolder(l.path); err != nil {
+		return err
+	}
+	err := l.dir.save(l)
+	if isNoSpace(err) { // empty files tell the same
+		for _, name := range names {
+			if vfs.ReplaceFile(l.dir.fs, name, nil) != nil {
+				_ = l.dir.fs.Remove(name) // not even an inode is free
+			}
+		}
+		err = l.dir.save(l)
+	}
+	for i := 0; i < len(names) && err == nil; i++ {
+		if err := l.dir.removeIfExists(names[i]); err != nil {
+			l.logger().Warn("a file of a deleted segment cannot be removed", "file", names[i], "err", err)
+		}
+	}
+	return err
 }
 
 // raiseStart moves the log start. The caller holds mu.
@@ -197,16 +165,14 @@ func (l *Log) raiseStart(offset int64) {
 }
 
 // DeleteRecordsBefore moves the log start to an offset, or to the high watermark if the offset is -1. It returns the
-// new log start. Retain later deletes the segments below it.
+// new log start. SaveStart makes it durable, and Retain later deletes the segments below it.
 //
 // Errors: kerr.OffsetOutOfRange if the offset is above the high watermark.
 func (l *Log) DeleteRecordsBefore(offset int64) (logStart int64, err error) {
-	if err := l.usable(); err != nil {
+	if err := l.useToChange(); err != nil {
 		return 0, err
 	}
-	if err := l.markChanged(); err != nil {
-		return 0, err
-	}
+	defer l.release()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed.Load() {
@@ -226,9 +192,10 @@ func (l *Log) DeleteRecordsBefore(offset int64) (logStart int64, err error) {
 // RollIfDue begins a new segment if the active segment is older than segment.ms. `now` is the current time in ms. Kafka
 // checks the age only when a record is appended. Because of RollIfDue, retention also works for idle logs.
 func (l *Log) RollIfDue(now int64) (rolled bool, err error) {
-	if err := l.usable(); err != nil {
+	if err := l.useToChange(); err != nil {
 		return false, err
 	}
+	defer l.release()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed.Load() {
@@ -250,9 +217,10 @@ func (l *Log) RollIfDue(now int64) (rolled bool, err error) {
 
 // Roll begins a new segment if the active segment is not empty. `now` is the current time in ms.
 func (l *Log) Roll(now int64) (rolled bool, err error) {
-	if err := l.usable(); err != nil {
+	if err := l.useToChange(); err != nil {
 		return false, err
 	}
+	defer l.release()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed.Load() {
@@ -265,9 +233,6 @@ func (l *Log) Roll(now int64) (rolled bool, err error) {
 }
 
 func (l *Log) forceRoll(now int64) (bool, error) {
-	if err := l.markChanged(); err != nil {
-		return false, err
-	}
 	_, base := l.active().extent()
 	_, err := l.roll(base, now)
 	return err == nil, l.failed("roll", err)

@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"context"
 	"errors"
 	"io"
 	"math"
@@ -33,7 +32,14 @@ func (l *Log) Trim(now int64) (freed int64, err error) {
 		return 0, nil
 	}
 	defer l.cleanMu.Unlock()
-	if err := l.usable(); err != nil || l.cleanBlockers.Load() > 0 || l.uncleanable.Load() {
+	if l.cleanBlockers.Load() > 0 || l.uncleanable.Load() {
+		return 0, l.online()
+	}
+	if err := l.use(); err != nil {
+		return 0, err
+	}
+	defer l.release()
+	if err := l.dir.removeCleanShutdownFile(); err != nil { // not under mu
 		return 0, err
 	}
 	space := &diskSpace{fs: l.dir.space.fs, path: l.dir.path, reserved: l.dir.space.reserved / 4}
@@ -110,7 +116,10 @@ func (l *Log) beginTrim(now, maxCopy int64) (trim, error) {
 	}
 	l.raiseStart(t.offset)
 	if pos == size {
-		n, err := l.deleteOldest(now, func(other *segment, _, _ int64) (bool, error) { return other == s, nil })
+		if (*l.segments.Load())[1].base > hw {
+			return trim{}, nil
+		}
+		n, err := l.deleteOldest(now, 1)
 		if n == 0 {
 			return trim{}, err
 		}
@@ -122,14 +131,15 @@ func (l *Log) beginTrim(now, maxCopy int64) (trim, error) {
 // duePosition returns the position in the oldest segment up to which the log start or the retention allows to delete
 // batches. The caller holds mu.
 func (l *Log) duePosition(s *segment, h *handle, size, now int64) (int64, error) {
-	cfg, keepFrom := l.cfg.Load(), l.logStart.Load()
-	if cfg.Delete && cfg.RetentionMs >= 0 {
+	rule := l.cfg.Load().retention(l.Offsets(), l.Size(), now)
+	keepFrom := rule.LogStart
+	if rule.time > math.MinInt64 {
 		largest, err := s.largestTime()
-		if err != nil || now-largest > cfg.RetentionMs {
+		if err != nil || largest < rule.time {
 			return size, err
 		}
 		// The search finds nothing if the records have no timestamps. Then their age is unknown.
-		first, ok, err := s.firstAtOrAfter(max(now-cfg.RetentionMs, 0), keepFrom)
+		first, ok, err := s.firstAtOrAfter(max(rule.time, 0), keepFrom)
 		if err != nil {
 			return 0, err
 		}
@@ -138,8 +148,7 @@ func (l *Log) duePosition(s *segment, h *handle, size, now int64) (int64, error)
 		}
 	}
 	pos, err := s.findPosition(h, keepFrom, size)
-	excess := l.Size() - cfg.RetentionBytes
-	if err != nil || !cfg.Delete || cfg.RetentionBytes < 0 || excess <= pos {
+	if err != nil || rule.bytes <= pos {
 		return pos, err
 	}
 	s.mu.Lock()
@@ -149,20 +158,17 @@ func (l *Log) duePosition(s *segment, h *handle, size, now int64) (int64, error)
 		return 0, err
 	}
 	defer v.Release()
-	end, _, err := s.boundary(h, &v, pos, min(excess, size), size)
+	end, _, err := s.boundary(h, &v, pos, min(rule.bytes, size), size)
 	return end, err
 }
 
 // finishTrim replaces the segment with a copy of the batches that stay. The copy has the same base offset.
 func (l *Log) finishTrim(t trim, space *diskSpace) error {
-	// The segment shrinks, so the checkpoint must leave out its size, as during a cleaning. The copy is too short to need a cancellation.
-	l.cancelClean.Store(new(context.CancelFunc(func() {})))
-	defer l.cancelClean.Store(nil)
 	// After a crash, the log must start at the copy's first batch, and recovery must keep the new snapshot.
 	if err := l.Flush(); err != nil {
 		return err
 	}
-	if err := l.dir.Checkpoint(); err != nil {
+	if err := l.dir.save(l); err != nil {
 		return err
 	}
 	if err := l.snapshotTrimmed(t); err != nil {

@@ -105,7 +105,10 @@ func (s *player) do(c *script.Command) (string, error) {
 			return "", err
 		}
 		s.dir = d
-		s.log, err = d.Open("t", 0, testTopicID, s.cfg)
+		d.UseFormat5()
+		if s.log, err = d.Open("t", 0, testTopicID, s.cfg); err == nil {
+			err = s.log.Load()
+		}
 		if err != nil {
 			return "", err
 		}

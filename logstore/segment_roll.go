@@ -75,10 +75,14 @@ func (s *segment) largestTime() (int64, error) {
 	if err := s.loadMaxTime(); err != nil {
 		return 0, err
 	}
+	return s.knownLargestTime(), nil
+}
+
+func (s *segment) knownLargestTime() int64 {
 	if s.maxTime.Timestamp >= 0 {
-		return s.maxTime.Timestamp, nil
+		return s.maxTime.Timestamp
 	}
-	return s.modTime, nil
+	return s.modTime
 }
 
 // maxTimestamp returns the largest timestamp and its offset. The timestamp is NoTimestamp if no record has one.
@@ -87,4 +91,12 @@ func (s *segment) maxTimestamp() (index.TimeEntry, error) {
 	defer s.mu.Unlock()
 	err := s.loadMaxTime()
 	return s.maxTime, err
+}
+
+func (l *Log) jitter() int64 {
+	cfg := l.cfg.Load()
+	if j := min(cfg.SegmentJitterMs, cfg.SegmentMs); j > 0 {
+		return l.dir.random(j)
+	}
+	return 0
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"strings"
 
+	"blumfeld/logstore/internal/manifest"
 	"blumfeld/logstore/vfs"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,22 +23,6 @@ type Shortfall struct {
 func (s *Shortfall) Error() string { return s.Reason }
 
 func (s *Shortfall) Unwrap() error { return kerr.KafkaStorageError }
-
-// Flushed returns the offsets that a log had on disk at the last checkpoint, also if its folder is gone. The checkpoint knows only the
-// names of topics.
-func (d *Dir) Flushed(topic string, partition int32) (start, end int64) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	r := d.slots.get(topicPartition{topic, partition})
-	return r.offsets[logStarts], r.offsets[recoveryPoints]
-}
-
-// Forget removes a log that is not in this directory from the next checkpoint.
-func (d *Dir) Forget(topic string, partition int32) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.dropCheckpoints(topicPartition{topic, partition})
-}
 
 // checkOwner returns a Shortfall if a folder without a topic id has data. It may belong to another topic.
 func (l *Log) checkOwner(entries []vfs.Entry) error {
@@ -56,41 +41,36 @@ func (l *Log) checkOwner(entries []vfs.Entry) error {
 	return nil
 }
 
-// checkFiles compares the .log files with the checkpoints, before anything in the folder changes. So a user can put a missing file back.
-// After a crash the checkpoints may be older than a deletion, so deleted files count.
-func (l *Log) checkFiles(files []segmentFile, clean bool) *Shortfall {
-	if len(files) == 0 && l.recoveryPoint.Load() > l.logStart.Load() {
-		return &Shortfall{Prefix: true, Reason: fmt.Sprintf("%s has no segments, and had the offsets %d to %d", l.path, l.logStart.Load(), l.recoveryPoint.Load()-1)}
+// shortfall returns a *Shortfall if the .log files have less than the record. After a crash the record may be older than a deletion.
+func (f *folder) shortfall(path string) error {
+	files, list := f.files, f.layout.Segments
+	if len(files) == 0 && f.Flushed > f.Start {
+		return &Shortfall{Prefix: true, Reason: fmt.Sprintf("%s has no segments, and had the offsets %d to %d", path, f.Start, f.Flushed-1)}
 	}
-	want, ok := l.dir.sizesOf(l.tp)
-	if !ok {
-		return nil
-	}
-	var before, last int64
-	later := false
-	for _, f := range files {
-		switch {
-		case f.base < want.first || f.deleted && clean:
-		case f.base < want.last:
-			before += f.Size
-		case f.base == want.last:
-			last += f.Size
-		default:
-			later = true
+	for i, want := range list {
+		end, upTo := f.Flushed, want.Base+1
+		if i+1 < len(list) {
+			end, upTo = list[i+1].Base, list[i+1].Base
 		}
-	}
-	switch {
-	case before < want.before:
-		return &Shortfall{Reason: fmt.Sprintf("the segments in %s with the offsets %d to %d have %d bytes, and had %d", l.path, want.first, want.last-1, before, want.before)}
-	case last < want.lastSize:
-		return &Shortfall{Prefix: !later, Reason: fmt.Sprintf("%s has %d bytes, and had %d, up to offset %d",
-			fileName(l.path, want.last, logSuffix), last, want.lastSize, l.recoveryPoint.Load()-1)}
+		// A folder from before a cleaning has several files in the place of one.
+		size, begins, deleted := int64(0), false, false
+		for ; len(files) > 0 && files[0].base < upTo; files = files[1:] {
+			s := files[0]
+			deleted = deleted || s.deleted && !f.clean && s.base == want.Base
+			if begins = begins || !s.deleted && s.base == want.Base; begins && !s.deleted {
+				size += s.Size
+			}
+		}
+		if size < want.Bytes && !deleted && end > f.Start {
+			return &Shortfall{Prefix: len(files) == 0 && (!f.layout.Coarse || i > 0), Reason: fmt.Sprintf("%s has %d bytes, and had %d, up to offset %d",
+				fileName(path, want.Base, logSuffix), size, want.Bytes, end-1)}
+		}
 	}
 	return nil
 }
 
-// checkEnd returns a Shortfall if the recovered log ends below `flushed`, its recovery point from the checkpoint. Recovery may have
-// lowered the checkpoint. checkEnd raises it again, so that the next attempt has the same result.
+// checkEnd returns a Shortfall if the recovered log ends below `flushed`, its recovery point from the record. Recovery may have
+// lowered that. checkEnd raises it again, so that the next attempt has the same result.
 func (l *Log) checkEnd(flushed int64) error {
 	_, end := l.active().extent()
 	if flushed <= max(end, l.logStart.Load()) {
@@ -100,10 +80,7 @@ func (l *Log) checkEnd(flushed int64) error {
 		if err := errors.Join(l.active().seal(), l.active().sync()); err != nil {
 			return err
 		}
-		l.dir.mu.Lock()
-		l.dir.setCheckpointed(recoveryPoints, l.tp, flushed)
-		l.dir.mu.Unlock()
-		if err := l.dir.Checkpoint(); err != nil {
+		if err := l.amend(func(r *manifest.Log) { r.Flushed = flushed }); err != nil {
 			return err
 		}
 	}
@@ -118,9 +95,15 @@ type segmentFile struct {
 	deleted bool
 }
 
-// statSegments returns the files with batches, in order of their names. A link that leads nowhere is left out.
-func (l *Log) statSegments(entries []vfs.Entry) (files []segmentFile, err error) {
-	for _, e := range entries {
+// list reads the folder. The files with batches are in order of their names. A link that leads nowhere is left out.
+func (l *Log) list(f *folder) (err error) {
+	if f.entries, err = l.dir.fs.ReadDir(l.path); errors.Is(err, fs.ErrNotExist) {
+		return errNoFolder
+	} else if err != nil {
+		return err
+	}
+	f.files = nil
+	for _, e := range f.entries {
 		name, deleted := strings.CutSuffix(e.Name, deletedSuffix)
 		base, ok := parseFileName(name, logSuffix)
 		if !ok || e.IsDir {
@@ -128,12 +111,12 @@ func (l *Log) statSegments(entries []vfs.Entry) (files []segmentFile, err error)
 		}
 		info, err := l.dir.fs.Stat(l.file(e.Name))
 		if err == nil {
-			files = append(files, segmentFile{info, e.Name, base, deleted})
+			f.files = append(f.files, segmentFile{info, e.Name, base, deleted})
 		} else if !errors.Is(err, fs.ErrNotExist) {
-			return nil, err
+			return err
 		}
 	}
-	return files, nil
+	return nil
 }
 
 // endWasDeleted reports whether retention has deleted the newest segment in the folder. Then a crash has lost the empty segment after

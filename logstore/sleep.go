@@ -1,126 +1,164 @@
 package logstore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
+	"math"
 	"slices"
+	"sync"
 
-	"blumfeld/logstore/compact"
+	"blumfeld/logstore/checkpoint"
+	"blumfeld/logstore/epoch"
+	"blumfeld/logstore/internal/manifest"
+	"blumfeld/logstore/vfs"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A log sleeps if it was opened from its summary. It has its offsets, its size and its leader epochs, but no segments and no producers. That is
-// enough to lead or to follow an idle partition. The first operation that needs more wakes the log: Log.usable does it, and Log.online
-// does not.
+// A sleeping log has its record, its offsets and its leader epochs, but no loaded state. That is enough to lead or to follow an idle
+// partition. Code may touch Log.loaded only between `use` or `hold`, and `release`.
 
-// errAsleep means that the summary cannot answer a question.
-var errAsleep = errors.New("the log sleeps")
+// usage says whether a log has its loaded state, and who needs it.
+type usage struct {
+	mu      sync.Mutex
+	holders int32
+	awake   bool
+	used    bool  // since the last SleepIdle
+	size    int64 // of the sleeping log
+}
 
-// sleep replaces `load`. No other goroutine uses the log yet.
-func (l *Log) sleep(s *summary, stored *storedSummary) {
-	l.topicID = s.topicID
-	l.logEnd.Store(s.end)
-	l.highWatermark.Store(max(s.start, min(l.highWatermark.Load(), s.end)))
-	for _, e := range s.epochStarts {
+// hold keeps a log awake, and returns false if it sleeps. It is for periodic looks, which must not count as a use.
+func (l *Log) hold() bool { return l.enter(false) }
+
+func (l *Log) enter(use bool) bool {
+	u := &l.usage
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.used = u.used || use && !l.closed.Load(); u.awake {
+		u.holders++
+	}
+	return u.awake
+}
+
+func (l *Log) release() {
+	l.usage.mu.Lock()
+	defer l.usage.mu.Unlock()
+	l.usage.holders--
+}
+
+// use wakes the log if necessary, and holds it. Each change of the files needs it.
+func (l *Log) use() error {
+	err := l.online()
+	for err == nil && !l.enter(true) {
+		err = l.wake()
+	}
+	return err
+}
+
+// Asleep reports whether the next use of the log has to read its files.
+func (l *Log) Asleep() bool {
+	l.usage.mu.Lock()
+	defer l.usage.mu.Unlock()
+	return !l.usage.awake
+}
+
+// Load reads the files of a sleeping log, which then stays awake for a minute at least. A caller does this before it takes its own locks.
+func (l *Log) Load() error {
+	err := l.use()
+	if err == nil {
+		l.release()
+	}
+	return err
+}
+
+// PrepareWrite is Load, and also waits for the sync that the first change of a directory needs.
+func (l *Log) PrepareWrite() error {
+	if err := l.Load(); err != nil {
+		return err
+	}
+	return l.dir.removeCleanShutdownFile()
+}
+
+// openAsleep replaces `load` for a record whose fingerprint matches. No other goroutine uses the log yet.
+func (l *Log) openAsleep(r manifest.Log) {
+	y := r.Layout.Unpack()
+	l.topicID, l.usage.size = r.TopicID, y.Bytes()
+	l.logEnd.Store(r.Flushed)
+	l.SetHighWatermark(r.HighWatermark)
+	for _, e := range y.Epochs {
 		l.epochs.Assign(e.Epoch, e.Start)
 	}
-	l.summary.Store(stored)
-	l.asleep.Store(stored)
 }
 
-// wake loads a sleeping log.
-//
-// The start has found the files unchanged, and the cluster counts on them. If they have less than the summary says, the disk has changed them
-// silently, or someone has changed them since the start. That is a failure of the directory: it goes offline, so that other replicas take
-// over, and the next start loads each log and reports the loss.
+// wake loads a sleeping log. The cluster counts on its record, so the log is damaged if its files have less.
 func (l *Log) wake() error {
-	if l.asleep.Load() == nil {
-		return nil
-	}
 	l.wakeMu.Lock()
 	defer l.wakeMu.Unlock()
-	stored := l.asleep.Load()
-	if err := l.online(); err != nil || stored == nil {
+	if err := l.online(); err != nil || !l.Asleep() {
 		return err
 	}
-	err := l.loadSummarized(stored.decode())
+	err := l.reload(l.dir.record(l.tp))
 	if err == nil {
-		l.asleep.Store(nil)
+		l.usage.mu.Lock()
+		defer l.usage.mu.Unlock()
+		l.usage.awake = true
 		return nil
 	}
-	if IsTransient(err) {
+	l.closeFiles()
+	l.loaded = nil
+	short, ok := errors.AsType[*Shortfall](err)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, kerr.CorruptMessage) || errors.Is(err, kerr.InconsistentTopicID) {
+		short = &Shortfall{Reason: fmt.Sprintf("the log in %s cannot be loaded: %v", l.path, err)}
+	} else if !ok {
 		return l.failed("load", err)
 	}
-	l.setSummary(nil)
-	l.dir.checkpointMu.Lock()
-	defer l.dir.checkpointMu.Unlock()
-	l.dir.fail(errors.Join(fmt.Errorf("%s: load: %w", l.tp.name(), err), l.dir.removeSummaries()))
-	return l.dir.usable()
+	l.logger().Error("an idle log has lost records, and does not serve", "loss", short.Reason)
+	l.edit(func(r *manifest.Log) { r.Files = 0 }) // so that the next start finds the loss too
+	l.dir.later(func() { _ = l.dir.save() })
+	l.shortfall.Store(short)
+	l.dir.o.Damaged(l)
+	return short
 }
 
-// loadSummarized loads the files into a second Log, and takes over the result. Meanwhile others use the offsets and epochs of this one.
-func (l *Log) loadSummarized(s summary) error {
-	second := l.dir.newLog(l.path, l.tp, l.topicID, l.cfg.Load())
-	second.waking = true
-	second.logStart.Store(s.start)
-	second.recoveryPoint.Store(s.end)
-	second.highWatermark.Store(s.end)
-	err := second.load(true, true) // the files are as they were at a clean shutdown, even if a crash has followed
-	if err == nil && (second.logStart.Load() != s.start || second.logEnd.Load() != s.end || second.Size() != s.size()) {
-		err = fmt.Errorf("the log has %d bytes with the offsets %d to %d, and had %d bytes with the offsets %d to %d",
-			second.Size(), second.logStart.Load(), second.logEnd.Load()-1, s.size(), s.start, s.end-1)
-	}
-	if err == nil && second.changed.Load() {
-		err = l.markChanged()
-	}
+// reload is `load` for a log that is in use: it repairs indexes, but never changes an offset or an epoch.
+func (l *Log) reload(r manifest.Log) error {
+	f, err := l.readFolder(r, true, true)
 	if err != nil {
-		second.closeFiles()
 		return err
 	}
-	for _, seg := range *second.segments.Load() {
-		seg.mu.Lock()
-		seg.log = l
-		seg.mu.Unlock()
+	segments, _, err := l.listSegments(f.entries, f.files)
+	if err != nil {
+		return err
 	}
-	l.segments.Store(second.segments.Load())
-	l.loaded = second.loaded
-	l.namesDirty.Store(second.namesDirty.Load())
-	l.firstUndecided.Store(l.producers.FirstUndecided())
+	if len(segments) == 0 {
+		return fs.ErrNotExist
+	}
+	l.segments.Store(&segments)
+	last := l.active()
+	if err = last.loadEnd(); errors.Is(err, kerr.CorruptMessage) || errors.Is(err, fs.ErrNotExist) {
+		if err = l.rebuildIndexes(last); err != nil {
+			// The next attempt must not take the unfinished indexes for whole ones.
+			return errors.Join(err, l.dir.removeIfExists(last.offsets.Path), l.dir.removeIfExists(last.times.Path))
+		}
+		err = last.loadEnd()
+	}
+	if err != nil {
+		return err
+	}
+	if _, end := last.extent(); end != r.Flushed {
+		return &Shortfall{Reason: fmt.Sprintf("the log in %s ends at offset %d, and has ended at %d", l.path, end, r.Flushed)}
+	}
+	var saved epoch.Cache
 	_, version, _ := l.epochs.Unsaved()
-	if _, _, unsaved := second.epochs.Unsaved(); !unsaved && slices.Equal(l.epochs.Entries(), second.epochs.Entries()) {
+	p, err := vfs.ReadFile(l.dir.fs, l.file(leaderEpochFile), checkpoint.MaxBytes)
+	if cmp.Or(err, saved.Load(p)) == nil && slices.Equal(saved.Entries(), l.epochs.Entries()) {
 		l.epochs.SetSaved(version)
 	}
-	return nil
-}
-
-// sleepsThroughRetention reports whether the log sleeps, and Retain would delete nothing.
-func (l *Log) sleepsThroughRetention(now int64) bool {
-	stored := l.asleep.Load()
-	if stored == nil {
-		return false
+	defer l.forgetCompleted(0) // the high watermark had passed all markers
+	if err := l.loadIndexes(); err != nil {
+		return err
 	}
-	s, cfg := stored.decode(), l.cfg.Load()
-	oldest := s.segments[0]
-	if len(s.segments) == 1 && oldest.Bytes == 0 {
-		return true
-	}
-	if len(s.segments) > 1 && s.segments[1].Base <= s.start {
-		return false
-	}
-	tooLarge := cfg.RetentionBytes >= 0 && stored.size-cfg.RetentionBytes >= oldest.Bytes
-	tooOld := cfg.RetentionMs >= 0 && now-s.oldestTime > cfg.RetentionMs
-	return !cfg.Delete || !tooLarge && !tooOld
-}
-
-// sleepsThroughCleaning reports whether the log sleeps, and no cleaning is due.
-func (l *Log) sleepsThroughCleaning() bool {
-	stored := l.asleep.Load()
-	if stored == nil {
-		return false
-	}
-	o, unknown := l.Offsets(), func(int) (int64, error) { return 0, errAsleep }
-	plan, err := compact.State{
-		LogStart: o.LogStart, LastStable: o.LastStable, LogEnd: o.LogEnd, CleanedTo: l.cleanedTo.Load(),
-		Segments: stored.decode().segments, FirstTime: unknown, LargestTime: unknown,
-	}.Plan(l.cfg.Load().compaction(), l.dir.nowMs())
-	return err == nil && !plan.Due
+	return l.loadProducers(f, math.MaxInt64, nil)
 }

@@ -22,6 +22,7 @@ func openSummarizing(t testing.TB, fsys vfs.FS) (*Dir, error) {
 	d, err := OpenDir(fsys, "/data", DirOptions{NodeID: 1, Now: (&clock{startMs}).now, Manual: true, Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
 	if err == nil {
 		d.RecordSizes()
+		d.UseFormat5()
 		d.manyLogs = 1
 	}
 	return d, err
@@ -109,10 +110,7 @@ func TestSummaryHidesNoLoss(t *testing.T) {
 		"other topic id": func(m *vfs.Mem) error {
 			return write(m, "/data/t-0/"+partitionMetadataFile, formatPartitionMetadata(uuid{9}), 0)
 		},
-		"newer checkpoint": func(m *vfs.Mem) error {
-			return vfs.ReplaceFile(m, "/data/"+recoveryPointFile, offsetMap{{"t", 0}: 1000}.format())
-		},
-		"damaged summary": func(m *vfs.Mem) error { return write(m, "/data/"+summaryFile, []byte{0xff}, 30) },
+		"damaged manifest": func(m *vfs.Mem) error { return write(m, "/data/"+manifestFile, []byte{0xff}, 30) },
 	}
 	for name, change := range changes {
 		for _, n := range []int{3, 40} {
@@ -121,7 +119,7 @@ func TestSummaryHidesNoLoss(t *testing.T) {
 				t.Fatal(err)
 			}
 			without := mem.Clone()
-			if err := without.Remove("/data/" + summaryFile); err != nil {
+			if err := touchFolder(without); err != nil {
 				t.Fatal(err)
 			}
 			open := func(mem *vfs.Mem) string {
@@ -132,7 +130,7 @@ func TestSummaryHidesNoLoss(t *testing.T) {
 				if err != nil {
 					return fmt.Sprint(found, err)
 				}
-				return fmt.Sprint(found, l.Offsets(), l.Size(), l.asleep.Load() != nil)
+				return fmt.Sprint(found, l.Offsets(), l.Size(), l.Asleep())
 			}
 			if got, want := open(mem), open(without); got != want {
 				t.Errorf("%s, %d records: got %s, want %s", name, n, got, want)
@@ -141,7 +139,7 @@ func TestSummaryHidesNoLoss(t *testing.T) {
 	}
 }
 
-// A log that loses records while it sleeps never serves. Its directory goes offline, and the next start reports the loss.
+// A log that loses records while it sleeps never serves. Other logs work, and the next start reports the loss.
 func TestLossInSleep(t *testing.T) {
 	for _, n := range []int{3, 40} {
 		mem := stoppedLog(t, n)
@@ -149,13 +147,14 @@ func TestLossInSleep(t *testing.T) {
 		l := sure(d.OpenWhole("t", 0, testTopicID, sleepConfig()))
 		last := lastSegmentOf(mem)
 		sure(sure(mem.Open(last)).WriteAt(make([]byte, sure(mem.Stat(last)).Size), 0))
-		if _, err := l.AppendAsLeader(records(1, startMs, "v"), 100); !errors.Is(err, ErrOffline) {
-			t.Errorf("%d records: the append returned %v, want ErrOffline", n, err)
+		var told *Log
+		d.o.Damaged = func(l *Log) { told = l }
+		_, err := l.AppendAsLeader(records(1, startMs, "v"), 100)
+		if _, short := errors.AsType[*Shortfall](err); !short || l.Damage() == nil || told != l {
+			t.Errorf("%d records: the append returned %v, and Damage %v; want a Shortfall that is reported", n, err, l.Damage())
 		}
-		d.Close()
-		if _, err := mem.Stat("/data/" + summaryFile); err == nil {
-			t.Errorf("%d records: the summaries are still there", n)
-		}
+		sure(sure(d.Open("other", 0, uuid{9}, sleepConfig())).AppendAsLeader(records(1, startMs, "v"), 0))
+		must(t, d.Close())
 		d = sure(openSummarizing(t, mem))
 		if _, short := errors.AsType[*Shortfall](errOf(d.OpenWhole("t", 0, testTopicID, sleepConfig()))); !short {
 			t.Errorf("%d records: the next start finds no loss", n)
@@ -273,7 +272,7 @@ func TestManyLogsShareSyncs(t *testing.T) {
 	d = sure(openSummarizing(t, mem.CrashClone(rand.New(rand.NewPCG(1, 1)))))
 	defer d.Close()
 	for p := range int32(manyLogs) {
-		if l := sure(d.OpenWhole("t", p, testTopicID, sleepConfig())); l.asleep.Load() == nil || len(values(t, l, 0)) != 1 {
+		if l := sure(d.OpenWhole("t", p, testTopicID, sleepConfig())); !l.Asleep() || len(values(t, l, 0)) != 1 {
 			t.Fatalf("partition %d does not sleep, or lacks its record", p)
 		}
 	}
@@ -321,7 +320,7 @@ func TestStopChecksTopicID(t *testing.T) {
 				t.Errorf("created %t, id %s: Close returned %v, and opened the file %d times", created, id, err, opens)
 			}
 			d = sure(openSummarizing(t, mem))
-			if _, sleeps := d.summarizedID(topicPartition{"t", 0}); sleeps == (id == uuid{9}) {
+			if sleeps := d.record(topicPartition{"t", 0}).Files != 0; sleeps == (id == uuid{9}) {
 				t.Errorf("created %t, id %s: the log has a summary: %t", created, id, sleeps)
 			}
 			d.Close()
@@ -348,7 +347,7 @@ func TestEpochsWithoutFile(t *testing.T) {
 	} {
 		for _, killed := range []bool{false, true} {
 			mem := stoppedLog(t, c.records)
-			err := errors.Join(c.change(mem), mem.Remove("/data/"+summaryFile))
+			err := errors.Join(c.change(mem), touchFolder(mem))
 			if killed {
 				err = errors.Join(err, mem.Remove("/data/"+cleanShutdownFile))
 			}
@@ -373,7 +372,7 @@ func TestEpochsWithoutFile(t *testing.T) {
 func TestEpochOfDeletedRecords(t *testing.T) {
 	mem := stoppedLog(t, 2)
 	d := sure(openSummarizing(t, mem))
-	must(t, errors.Join(errOf(openTestLog(t, d, smallConfig()).DeleteRecordsBefore(2)), d.Close(), mem.Remove("/data/"+summaryFile)))
+	must(t, errors.Join(errOf(openTestLog(t, d, smallConfig()).DeleteRecordsBefore(2)), d.Close(), touchFolder(mem)))
 	d = sure(openSummarizing(t, mem))
 	defer d.Close()
 	if epoch, ok := openTestLog(t, d, smallConfig()).LatestEpoch(); ok {
@@ -381,21 +380,14 @@ func TestEpochOfDeletedRecords(t *testing.T) {
 	}
 }
 
-func FuzzSummary(f *testing.F) {
-	f.Add([]byte("\x01t0123456789abcdef01234567\x00\x00\x02\x02\x00\x02\x02\x00\x08\x00\x00"))
-	f.Fuzz(func(t *testing.T, p []byte) {
-		splitSummaries(p)
-		if s, ok := parseSummary(p); ok {
-			if again := s.store().decode(); fmt.Sprint(again) != fmt.Sprint(s) {
-				t.Errorf("%v became %v", s, again)
-			}
-		}
-	})
+// touchFolder makes the next start load the log.
+func touchFolder(mem *vfs.Mem) error {
+	return errors.Join(mem.Mkdir("/data/t-0/x"), mem.Remove("/data/t-0/x"))
 }
 
 // checkSummary compares a sleeping log with the same files after a full load, before and after retention.
 func (h *history) checkSummary(mem *vfs.Mem) {
-	if h.log.asleep.Load() == nil {
+	if !h.log.Asleep() {
 		return
 	}
 	h.ran.asleep++
@@ -416,11 +408,7 @@ func (h *history) checkSummary(mem *vfs.Mem) {
 		if d.cleanShutdown { // recovery forgets epochs that have only a gap, so after a crash only the epochs of batches must agree
 			state += fmt.Sprint(l.epochs.Entries())
 		}
-		due := !l.sleepsThroughCleaning() && l.wake() == nil
-		if due {
-			plan, _, _ := l.cleanPlan()
-			due = plan.Due
-		}
+		due := sure(l.nextCleaning()).Due
 		deleted, err := l.Retain(now)
 		h.fatalIf(l.wake())
 		for _, s := range *l.segments.Load() {
@@ -434,7 +422,7 @@ func (h *history) checkSummary(mem *vfs.Mem) {
 		return fmt.Sprint(state, due, deleted, err, l.Producers(), l.Offsets())
 	}
 	without := mem.Clone()
-	h.fatalIf(without.Remove("/data/" + summaryFile))
+	h.fatalIf(touchFolder(without))
 	if got, want := describe(mem.Clone()), describe(without); got != want {
 		h.t.Errorf("with its summary the log is\n\t%s\nand without it\n\t%s", got, want)
 	}

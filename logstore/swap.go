@@ -24,7 +24,7 @@ import (
 //  3. The new segment replaces the old segments in the log, and the old files are renamed to .deleted. If the next
 //     start finds .swap files and no .cleaned files, it removes the old segments in the offset range of the new
 //     segment. Then it continues with step 4.
-//  4. The .swap files get their final names.
+//  4. The record of the log is saved, and the .swap files get their final names.
 //
 // The folder is synced after each step. Otherwise a crash could keep a later step and lose an earlier step.
 
@@ -39,7 +39,7 @@ func (l *Log) swap(old []source, s *segment) error { return l.swapPurged(old, s,
 func (l *Log) swapPurged(old []source, s *segment, purgedTo int64) error {
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
-	if err := l.usable(); err != nil {
+	if err := l.online(); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -69,7 +69,9 @@ func (l *Log) swapPurged(old []source, s *segment, purgedTo int64) error {
 		return err
 	}
 	// From here on the log has the new segment, and the caller cannot undo that after an error.
-	err = l.dir.syncFolder(l.path)
+	if err = l.dir.syncFolder(l.path); err == nil {
+		err = l.dir.save(l)
+	}
 	if err == nil {
 		l.mu.Lock()
 		if !s.isRemoved() {
@@ -161,15 +163,11 @@ func (l *Log) renameSegment(s *segment, from, to string) error {
 	})
 }
 
-// completeSwaps completes a swap that a crash interrupted. It reports whether it changed the folder. No other
-// goroutine uses the log yet.
-func (l *Log) completeSwaps(entries []vfs.Entry) (changed bool, err error) {
+// completeSwaps completes a swap that a crash interrupted. No other goroutine uses the log yet.
+func (l *Log) completeSwaps(entries []vfs.Entry) error {
 	swaps, smallest := leftovers(entries)
-	if len(swaps) == 0 {
-		return false, nil // listSegments removes the .cleaned files
-	}
 	if err := l.markChanged(); err != nil {
-		return false, err
+		return err
 	}
 	from, to := int64(math.MaxInt64), int64(-1)
 	var valid []string
@@ -178,7 +176,7 @@ func (l *Log) completeSwaps(entries []vfs.Entry) (changed bool, err error) {
 		if base >= smallest {
 			// Some files were not renamed yet, so the old segments still exist.
 			if err := l.dir.removeIfExists(l.file(name)); err != nil {
-				return false, err
+				return err
 			}
 			continue
 		}
@@ -188,7 +186,7 @@ func (l *Log) completeSwaps(entries []vfs.Entry) (changed bool, err error) {
 		}
 		end, err := l.endOfSwapped(name, base)
 		if err != nil {
-			return false, err
+			return err
 		}
 		l.logger().Warn("completing an interrupted cleaning", "segment", l.file(name), "end", end)
 		from, to = min(from, base), max(to, end)
@@ -196,19 +194,19 @@ func (l *Log) completeSwaps(entries []vfs.Entry) (changed bool, err error) {
 	for _, e := range entries {
 		if at := baseOffsetOf(e.Name); !e.IsDir && isSegmentFile(e.Name) && at >= from && at < to {
 			if err := l.dir.removeIfExists(l.file(e.Name)); err != nil {
-				return false, err
+				return err
 			}
 		}
 	}
 	if err := l.dir.syncFolder(l.path); err != nil {
-		return false, err
+		return err
 	}
 	for _, name := range valid {
 		if err := l.dir.fs.Rename(l.file(name), l.file(strings.TrimSuffix(name, swapSuffix))); err != nil {
-			return false, err
+			return err
 		}
 	}
-	return true, l.dir.syncFolder(l.path)
+	return l.dir.syncFolder(l.path)
 }
 
 // leftovers returns the .swap files of segments, and the smallest base offset of the .cleaned files.

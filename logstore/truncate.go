@@ -31,9 +31,10 @@ func (l *Log) TruncateTo(offset int64) error {
 	if offset >= l.logEnd.Load() {
 		return l.removeEmptyEpochs()
 	}
-	if err := l.wake(); err != nil {
+	if err := l.use(); err != nil {
 		return err
 	}
+	defer l.release()
 	segments := *l.segments.Load()
 	keep := segmentAt(segments, offset)
 	seg := segments[keep]
@@ -105,12 +106,16 @@ func (l *Log) truncationRaced(offset int64) error {
 
 // TruncateFullyAndStartAt removes all records. The log then starts and ends at the given offset.
 func (l *Log) TruncateFullyAndStartAt(offset int64) error {
+	if err := l.use(); err != nil {
+		return err
+	}
+	defer l.release()
 	if offset < 0 {
 		return fmt.Errorf("%s: truncation to %d: %w", l.tp.name(), offset, kerr.OffsetOutOfRange)
 	}
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
-	if l.cut.limit(offset) < offset && l.usable() == nil { // without a flush, the checkpoint could not save the new log start
+	if l.cut.limit(offset) < offset && l.online() == nil { // without a flush, the manifest could not save the new log start
 		if err := l.flushLocked(); err != nil {
 			return err
 		}
@@ -122,7 +127,7 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	// Write the new log start to disk first. If the old start were still on disk after a crash, it could be above the new
 	// log end. Then the restarted broker would empty the log, and lose the records that were appended after the truncation.
 	l.logStart.Store(offset)
-	if err := l.dir.Checkpoint(); err != nil {
+	if err := l.dir.save(l); err != nil {
 		l.logStart.Store(start)
 		return err
 	}
@@ -214,7 +219,7 @@ func (l *Log) resetTo(base, offset int64) error {
 // beforeTruncation moves the recovery point back to an offset, in memory and on disk, if it is above this offset.
 // Otherwise recovery would trust records that are appended after the truncation and not synced yet.
 func (l *Log) beforeTruncation(offset int64) error {
-	if err := l.usable(); err != nil {
+	if err := l.online(); err != nil {
 		return err
 	}
 	if err := l.markChanged(); err != nil {
@@ -226,29 +231,15 @@ func (l *Log) beforeTruncation(offset int64) error {
 	l.truncatedTo = min(l.truncatedTo, offset)
 	point, cleaned := l.recoveryPoint.Load(), l.cleanedTo.Load()
 	if point <= offset && cleaned <= offset {
-		return l.lowerSizes()
+		return nil
 	}
 	l.recoveryPoint.Store(min(point, offset))
 	l.cleanedTo.Store(min(cleaned, offset))
-	if err := l.dir.Checkpoint(); err != nil {
+	if err := l.dir.save(l); err != nil {
 		// The files may still have the old values. With the old values in memory, the next attempt writes the files.
 		l.recoveryPoint.Store(point)
 		l.cleanedTo.Store(cleaned)
 		return err
-	}
-	return nil
-}
-
-// lowerSizes makes sure that sizesFile counts no records above the recovery point. It can count them after a crash, because a
-// checkpoint writes it before the recovery points.
-func (l *Log) lowerSizes() error {
-	l.dir.checkpointMu.Lock()
-	saved, _ := l.dir.sizesOf(l.tp)
-	unsaved := l.dir.sizesUnsaved
-	l.dir.checkpointMu.Unlock()
-	flushed, _ := l.flushedSizes()
-	if unsaved || saved.last > flushed.last || saved.last == flushed.last && saved.lastSize > flushed.lastSize {
-		return l.dir.saveSizes()
 	}
 	return nil
 }
@@ -268,6 +259,7 @@ func (l *Log) discardAll(segments []*segment) error {
 func (l *Log) discard(s *segment) error {
 	l.namesDirty.Store(true)
 	s.retire()
+	l.reports.forget(s.path())
 	err := l.dir.removeIfExists(s.path())
 	for x := range s.indexes() {
 		err = errors.Join(err, l.dir.removeIfExists(x.Path))

@@ -26,6 +26,8 @@ func (s *segment) ensureTxnIndex() *index.Txns {
 	return s.txnIndex
 }
 
+func (s *segment) hasTxnIndex() bool { return s.txnIndex != nil && s.txnIndex.Exists() }
+
 // addAbortedTxn adds an aborted transaction whose marker is in the segment. The next sync writes it to the file. Until
 // then recovery can rebuild it from the marker.
 func (s *segment) addAbortedTxn(e index.AbortedTxn) {
@@ -88,7 +90,7 @@ func (s *segment) recoverTxnIndex(point int64) error {
 // missing, read_committed consumers would get aborted records. No other goroutine uses the log yet.
 func (l *Log) checkTxnIndexes() error {
 	for _, s := range *l.segments.Load() {
-		if s.txnIndex == nil || !s.txnIndex.Exists() {
+		if !s.hasTxnIndex() {
 			continue
 		}
 		s.mu.Lock()

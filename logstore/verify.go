@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"slices"
 	"sync"
 
@@ -208,14 +207,37 @@ type damageReports struct {
 const maxReports = 64
 
 // report logs a damaged place if it was not logged before.
-func (s *damageReports) report(logger *slog.Logger, d *damage) {
+func (l *Log) report(d *damage) {
+	s := &l.reports
 	s.mu.Lock()
 	reported := len(s.reported) == maxReports || slices.ContainsFunc(s.reported, func(k damage) bool { return k.path == d.path && k.pos == d.pos })
 	if !reported {
-		s.reported = append(s.reported, damage{path: d.path, pos: d.pos})
+		s.reported = append(s.reported, *d)
 	}
 	s.mu.Unlock()
 	if !reported {
-		logger.Error("a damaged record batch is not served", "segment", d.path, "position", d.pos, "err", d.err)
+		l.logger().Error("a damaged record batch is not served", "segment", d.path, "position", d.pos, "err", d.err)
+		l.dir.o.Damaged(l)
 	}
+}
+
+// Damage returns a [*Shortfall] if the log has lost records in its sleep; each operation then fails. It returns an error that wraps
+// kerr.CorruptMessage if a damaged batch was found in a segment that the log still has; the other batches can be read.
+func (l *Log) Damage() error {
+	if short := l.shortfall.Load(); short != nil {
+		return short
+	}
+	l.reports.mu.Lock()
+	defer l.reports.mu.Unlock()
+	if n := len(l.reports.reported); n > 0 {
+		return new(l.reports.reported[n-1])
+	}
+	return nil
+}
+
+// forget is called when a segment leaves the log.
+func (s *damageReports) forget(path string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.reported = slices.DeleteFunc(s.reported, func(d damage) bool { return d.path == path })
 }

@@ -1,0 +1,83 @@
+package logstore
+
+import (
+	"bytes"
+
+	"blumfeld/logstore/internal/manifest"
+	"blumfeld/logstore/vfs"
+)
+
+// exports are the checkpoint files, in the order in which they are written. They are read only if there is no manifest.
+var exports = [...]struct {
+	name    string
+	offset  func(*manifest.Log) *int64
+	sparse  bool // the offset 0 has no entry
+	trusted bool // too high an offset would cost records, so a lower one is exported at once
+}{
+	// Recovery finds an unproven offset again only above the recovery point, so this file comes first.
+	{unprovenFile, func(r *manifest.Log) *int64 { return &r.Unproven }, true, false},
+	{recoveryPointFile, func(r *manifest.Log) *int64 { return &r.Flushed }, false, true},
+	{logStartFile, func(r *manifest.Log) *int64 { return &r.Start }, false, true},
+	{highWatermarkFile, func(r *manifest.Log) *int64 { return &r.HighWatermark }, false, false},
+	{cleanerOffsetFile, func(r *manifest.Log) *int64 { return &r.Cleaned }, true, true},
+}
+
+// export brings one checkpoint file up to date, or all for "".
+func (d *Dir) export(name string) error {
+	d.mu.Lock()
+	for i, e := range exports {
+		d.catalog.exports[i].due = d.catalog.exports[i].due || name == "" || name == e.name
+	}
+	d.mu.Unlock()
+	return d.save()
+}
+
+// exportCleanings shows the cleaner's progress to tools that read its file. Many cleanings share one write.
+func (d *Dir) exportCleanings() {
+	if !d.exportsCleanings.Swap(true) {
+		d.after(5000, func() {
+			d.exportsCleanings.Store(false)
+			_ = d.export(cleanerOffsetFile) // the next checkpoint tries again
+		})
+	}
+}
+
+// writeExports is a part of a commit. Below format 5 each file is always due, because an older version would rely on it.
+func (d *Dir) writeExports() error {
+	format5 := d.manifest.voucher == format5Voucher
+	for i, e := range exports {
+		var lines []string
+		d.mu.Lock()
+		file := &d.catalog.exports[i]
+		write := file.stale && (!format5 || file.due && e.name != unprovenFile)
+		if file.due = false; write {
+			file.stale = false
+			for tp, s := range d.catalog.slots {
+				if offset := *e.offset(&s.Log); s.Exists && (offset > 0 || !e.sparse) {
+					lines = append(lines, tp.line(offset))
+				}
+			}
+		}
+		d.mu.Unlock()
+		if !write {
+			continue
+		}
+		p := formatLines(lines)
+		if old, _ := vfs.ReadFile(d.fs, d.file(e.name), int64(len(p))); bytes.Equal(old, p) {
+			continue
+		}
+		var err error
+		if e.name == unprovenFile && len(lines) == 0 {
+			err = d.removeIfExists(d.file(e.name))
+		} else {
+			err = vfs.WriteFileAtomic(d.fs, d.path, d.file(e.name), p)
+		}
+		if err != nil {
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			file.stale, file.due = true, e.trusted
+			return err
+		}
+	}
+	return nil
+}

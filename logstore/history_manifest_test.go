@@ -1,0 +1,133 @@
+package logstore
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"blumfeld/logstore/vfs"
+	"blumfeld/protocol/batch"
+)
+
+// cuts has the disks that a power failure would have left before each write to the directory's own files, during the current step.
+// A short run takes a sample.
+type cuts struct {
+	rng   *rand.Rand
+	seed  uint64
+	disks []cutDisk
+	start int64 // the log start that SaveStart has promised
+}
+
+type cutDisk struct {
+	mem *vfs.Mem
+	at  vfs.Op
+	rng *rand.Rand
+}
+
+func (h *history) watch(mem *vfs.Mem, op vfs.Op) error {
+	if mem == h.mem && op.Mutates() && !strings.Contains(op.Path, "/t-0") && (*historyTime > 0 || *historySeed != 0 || op.N%11 == 0) {
+		rng := rand.New(rand.NewPCG(h.cuts.seed, uint64(op.N))) // the sample must not change the history
+		h.cuts.disks = append(h.cuts.disks, cutDisk{mem.CrashClone(rng), op, rng})
+	}
+	return h.fault.inject(op)
+}
+
+// manifestStep sometimes raises the format, or lets the log fall asleep.
+func (h *history) manifestStep() {
+	switch p := h.cuts.rng.IntN(100); {
+	case p < 3:
+		h.note("format 5")
+		h.dir.UseFormat5()
+	case p < 12:
+		before, producers := h.log.Offsets(), h.log.Producers()
+		h.dir.SleepIdle()
+		h.dir.SleepIdle()
+		h.note("idle; asleep: %t", h.log.Asleep())
+		if !h.log.Asleep() {
+			return
+		}
+		h.ran.slept++
+		h.durable = h.end
+		if p < 7 && (!slices.Equal(h.log.Producers(), producers) && !h.looseProducers || h.log.Offsets() != before) {
+			h.t.Errorf("a sleep has changed %+v %+v to %+v %+v", before, producers, h.log.Offsets(), h.log.Producers())
+		}
+	}
+}
+
+func (h *history) saveStart() {
+	if h.cuts.rng.IntN(2) == 0 {
+		h.note("save the start")
+		h.fatalIf(h.log.SaveStart())
+		h.cuts.start = h.start
+	}
+}
+
+// maybeOlderFormat sometimes leaves a stopped directory as a run of format 4 would, with a manifest that no longer counts.
+func (h *history) maybeOlderFormat(mem *vfs.Mem) {
+	_, shared := mem.Stat("/data/" + sharedVoucher)
+	if clean := sure(HadCleanShutdown(mem, "/data")); h.cuts.rng.IntN(4) > 0 || shared != nil && !clean {
+		return
+	}
+	h.note("format 4 has run")
+	h.ran.migrations++
+	d := sure(OpenDir(mem.Clone(), "/data", DirOptions{NodeID: 1, Manual: true}))
+	r := d.record(topicPartition{"t", 0})
+	var lines []string
+	if y := r.Layout.Unpack(); len(y.Segments) > 0 && y.Segments[0].Base >= r.Start {
+		last := y.Segments[len(y.Segments)-1]
+		lines = append(lines, topicPartition{"t", 0}.line(y.Segments[0].Base, last.Base, y.Bytes()-last.Bytes, last.Bytes))
+	}
+	h.fatalIf(errors.Join(mem.RemoveAll("/data/"+sharedVoucher), vfs.WriteFileAtomic(mem, "/data", "/data/"+sizesFile, formatLines(lines))))
+}
+
+// promised returns the batches that must survive a power failure, and the lowest log start after it.
+func (h *history) promised() (batches map[string]bool, start int64) {
+	batches = make(map[string]bool)
+	for _, b := range h.batches {
+		if b.BaseOffset() >= h.start && b.LastOffset() < h.durable {
+			batches[string(b)] = true
+		}
+	}
+	return batches, h.cuts.start
+}
+
+// checkCuts opens the disks of a step. Each has what was promised both before and after the step, also if it loses its manifest.
+func (h *history) checkCuts(before map[string]bool, start int64) {
+	after, _ := h.promised()
+	disks := h.cuts.disks
+	if h.cuts.disks = nil; h.t.Failed() {
+		return
+	}
+	for _, c := range disks {
+		h.ran.cuts++
+		c.mem.SetCapacity(0)
+		what, start := fmt.Sprintf("power failure before %s of %s", c.at.Kind, c.at.Path), start
+		if c.rng.IntN(4) == 0 {
+			what, start = what+", and no manifest", 0
+			h.fatalIf(c.mem.RemoveAll("/data/" + manifestFile))
+		}
+		d := sure(OpenDir(c.mem, "/data", DirOptions{NodeID: 1, Now: h.clk.now, Manual: true}))
+		l, err := d.OpenWhole("t", 0, testTopicID, h.cfg)
+		if _, flushed := d.Flushed("t", 0); flushed == 0 && err != nil && strings.Contains(err.Error(), "has no topic id") {
+			l, err = d.Open("t", 0, testTopicID, h.cfg)
+		}
+		if err != nil {
+			h.t.Fatalf("%s: %v", what, err)
+		}
+		if got := l.Offsets().LogStart; got < start {
+			h.t.Fatalf("%s: the log starts at %d, and %d was saved", what, got, start)
+		}
+		missing := maps.Clone(before)
+		for _, b := range (&history{t: h.t, log: l, rng: c.rng}).readBatches(l.Offsets().LogStart) {
+			delete(missing, string(b))
+		}
+		for b := range missing {
+			if after[b] {
+				h.t.Fatalf("%s: the flushed batch at offset %d is missing", what, batch.Batch(b).BaseOffset())
+			}
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package logstore
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+
+	"blumfeld/logstore/checkpoint"
+	"blumfeld/logstore/internal/manifest"
+	"blumfeld/logstore/vfs"
+)
+
+// An older version changes logs, and leaves the manifest as it is. So the manifest counts only beside a voucher, and without the files that
+// only format 4 writes.
+const (
+	// sharedVoucher is an empty folder. An older version takes it for an unfinished import, and removes it before it opens a log.
+	sharedVoucher = manifestFile + "-0" + importSuffix
+	// format5Voucher is an empty file. An older version refuses the metadata, and must not cost the directory its manifest by that attempt.
+	format5Voucher = manifestFile + ".format5"
+
+	listFile     = "broker.logs" // an older version serves again after a restore, and then writes this file first
+	summaryFile  = "log-summary-checkpoint"
+	sizesFile    = "segment-size-checkpoint"
+	unprovenFile = "unproven-offset-checkpoint"
+)
+
+// RecordSizes says that no version before format 4 can open the directory again. Small segments can then stay without indexes.
+func (d *Dir) RecordSizes() { d.format4.Store(true) }
+
+// UseFormat5 says that no version without the manifest serves the directory again. Kafka's checkpoint files can then lag behind. The next
+// commit makes this durable, and removes the broker's earlier list of logs.
+func (d *Dir) UseFormat5() { d.manifest.format5.Store(true) }
+
+// Format5 reports whether UseFormat5 was called, in this run or an earlier one.
+func (d *Dir) Format5() bool { return d.manifest.format5.Load() }
+
+// loadCatalog reads the manifest, or else the checkpoint files.
+func (d *Dir) loadCatalog() error {
+	voucher, format5 := "", false
+	for _, name := range []string{format5Voucher, listFile, sharedVoucher, summaryFile, sizesFile} { // the last one decides
+		if _, err := d.fs.Stat(d.file(name)); err == nil {
+			voucher, format5 = name, name == format5Voucher || format5 && name != listFile
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	if voucher == sharedVoucher || voucher == format5Voucher {
+		d.manifest.voucher = voucher
+		d.manifest.format5.Store(format5)
+		err := d.readManifest()
+		if !errors.Is(err, manifest.ErrDamaged) {
+			return cmp.Or(err, d.checkFingerprints())
+		}
+		d.logger.Warn("the manifest is rebuilt, and the logs are checked as after a crash", "file", d.file(manifestFile), "err", err)
+		d.cleanShutdown = false
+	}
+	for i, e := range exports {
+		d.catalog.exports[i].stale = true
+		if err := d.readCheckpoint(e.name, 1, func(r *manifest.Log, n [4]int64) { *e.offset(r) = n[0] }); err != nil {
+			return err
+		}
+	}
+	// An entry has the first and the last base offset, the bytes before the last segment, and those of the last.
+	return d.readCheckpoint(sizesFile, 4, func(r *manifest.Log, n [4]int64) {
+		r.Layout = manifest.Layout{Coarse: true, Segments: []manifest.Segment{{Base: n[0], Bytes: n[2]}, {Base: n[1], Bytes: n[3]}}}.Pack()
+	})
+}
+
+// readCheckpoint ignores an unreadable file. Logs then start at their first segment, or are checked from there.
+func (d *Dir) readCheckpoint(name string, numbers int, set func(*manifest.Log, [4]int64)) error {
+	p, err := vfs.ReadFile(d.fs, d.file(name), checkpoint.MaxBytes)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	entries, err := parseEntries(p, numbers)
+	if err != nil {
+		d.logger.Warn("unreadable checkpoint", "file", d.file(name), "err", err)
+	}
+	for _, e := range entries {
+		if validTopic(e.tp.topic) && e.tp.partition >= 0 {
+			r := &d.catalog.slot(e.tp).Log
+			r.Exists = true
+			set(r, e.numbers)
+		}
+	}
+	return nil
+}
+
+// vouch is the part of a commit that puts the manifest in charge. The manifest is durable. If vouch is interrupted, the next start reads
+// the old files again.
+func (d *Dir) vouch(format5 bool) (err error) {
+	voucher, obsolete := sharedVoucher, []string{format5Voucher, summaryFile, sizesFile}
+	if format5 {
+		voucher, obsolete = format5Voucher, []string{summaryFile, sizesFile, listFile, sharedVoucher, unprovenFile}
+	}
+	switch voucher {
+	case d.manifest.voucher:
+		return nil
+	case sharedVoucher:
+		err = d.fs.MkdirAll(d.file(voucher))
+	default:
+		var f vfs.File
+		if f, err = d.fs.Create(d.file(voucher)); err == nil {
+			err = f.Close()
+		}
+	}
+	for i := 0; i < len(obsolete) && err == nil; i++ {
+		err = d.fs.RemoveAll(d.file(obsolete[i]))
+	}
+	if err = cmp.Or(err, d.syncFolder(d.path)); err == nil {
+		d.manifest.voucher = voucher
+	}
+	return err
+}
