@@ -70,22 +70,23 @@ func (c *Controller) planAnswer(n metadata.Node) ([]store.Cond, []store.Op, erro
 }
 
 // RaiseFormat runs on each node of a cluster, after the node has announced itself. It returns when the cluster uses the newest format of
-// this program and has the first users and this broker's directories, which wait for this format, or when ctx ends.
+// this program and has the first users and this broker's directories, which wait for Format4, or when ctx ends.
 func (c *Controller) RaiseFormat(ctx context.Context) {
-	c.raiseFormat(ctx)
+	c.raiseFormat(ctx, metadata.Format4)
 	for ctx.Err() == nil && (c.writeFirstUsers(ctx) != nil || c.storeDirs(ctx) != nil) {
 		backoff.Sleep(ctx, time.Second)
 	}
+	c.raiseFormat(ctx, metadata.NewestFormat)
+	if ctx.Err() == nil && !c.startedInNewest { // not c.Image: the other nodes can raise the format right after this node's announcement
+		c.logFormat(metadata.NewestFormat)
+	}
 }
 
-func (c *Controller) raiseFormat(ctx context.Context) {
-	if c.startedInNewest { // not c.Image: the other nodes can raise the format right after this node's announcement
-		return
-	}
+// raiseFormat does this node's steps until the cluster has at least a level.
+func (c *Controller) raiseFormat(ctx context.Context, level int16) {
 	for ctx.Err() == nil {
 		changed := c.Changed()
-		if level := c.Image().Format(); level >= metadata.NewestFormat {
-			c.logFormat(level)
+		if c.Image().Format() >= level {
 			return
 		}
 		var retry <-chan time.Time
@@ -106,8 +107,8 @@ func (c *Controller) logFormat(level int16) {
 
 // planFormat returns this node's next step towards a higher format level, if there is one.
 //
-// An announcement can be out of date: its node may have gone back to a program that announces nothing. So the level rises only when all
-// nodes have repeated their announcements after the last start of any node.
+// An announcement can be out of date: its node may have gone back to an older program, which has not announced itself. So the level rises
+// only when all nodes have repeated their announcements after the last start of any node.
 func (c *Controller) planFormat(img *metadata.Image) ([]store.Cond, []store.Op, error) {
 	level, lastStart, oldest := metadata.NewestFormat, int64(0), img.Revision()
 	ids, conds := c.allNodes(img)

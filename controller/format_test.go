@@ -37,6 +37,12 @@ func (m *mixedCluster) startOld(id int32) {
 	}
 }
 
+// startFormat4 starts a node with a program that announces Format4.
+func (m *mixedCluster) startFormat4(id int32) {
+	m.startOld(id)
+	m.write(metadata.Announce(id, metadata.Node{Format: metadata.Format4})...)
+}
+
 func (m *mixedCluster) startNew(id int32, features []Feature) {
 	c := start(m.t, m.store, Options{NodeID: id, Features: features, Cluster: &ClusterOptions{Voters: []metadata.Voter{{NodeID: 1}, {NodeID: 2}}}})
 	m.nodes[id] = c
@@ -81,7 +87,24 @@ func TestFormatRisesWithTheLastNode(t *testing.T) {
 		m.startNew(order[2], nil)
 		m.wantFormat(metadata.Format3, "one node has gone back")
 		m.startNew(order[0], nil)
-		m.wantFormat(metadata.Format4, "all nodes are new")
+		m.wantFormat(metadata.NewestFormat, "all nodes are new")
+	}
+}
+
+func TestFormatIsThatOfTheOldestNode(t *testing.T) {
+	for _, order := range [][3]int32{{1, 2, 3}, {3, 1, 2}, {2, 3, 1}} {
+		m := newMixedCluster(t)
+		m.startNew(order[0], nil)
+		m.startNew(order[1], nil)
+		m.startFormat4(order[2])
+		m.wantFormat(metadata.Format4, "one node has format 4")
+		delete(m.nodes, order[0])
+		m.startNew(order[2], nil)
+		m.wantFormat(metadata.Format4, "a new node is stopped, and may go back")
+		m.startFormat4(order[0])
+		m.wantFormat(metadata.Format4, "it has gone back")
+		m.startNew(order[0], nil)
+		m.wantFormat(metadata.Format5, "all nodes are new")
 	}
 }
 
@@ -127,7 +150,7 @@ func TestDrainNeedsFormat4(t *testing.T) {
 	}
 	m.startNew(2, nil)
 	m.startNew(3, nil)
-	m.wantFormat(metadata.Format4, "all nodes are new")
+	m.wantFormat(metadata.NewestFormat, "all nodes are new")
 	if got := drain(); got != "NONE" {
 		t.Errorf("a drain after the update: %s", got)
 	}
@@ -143,7 +166,7 @@ func TestCordonAppliesAfterAnUpdate(t *testing.T) {
 	}
 	m.startNew(2, nil)
 	m.startNew(3, nil)
-	m.wantFormat(metadata.Format4, "all nodes are new")
+	m.wantFormat(metadata.NewestFormat, "all nodes are new")
 	c.RaiseFormat(testContext(t))
 	img, err := c.Sync(testContext(t))
 	if err != nil {

@@ -5,6 +5,8 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/integration/wait"
+	"blumfeld/internal/background"
 	"blumfeld/security/sasl"
 )
 
@@ -54,8 +56,9 @@ func TestFirstUsersWaitForTheFormat(t *testing.T) {
 		t.Fatalf("a user or a secret is stored beside old nodes; error %v", err)
 	}
 	m.startNew(2, nil)
-	m.startNew(3, nil)
-	m.wantFormat(metadata.Format4, "all nodes are new")
-	c.RaiseFormat(testContext(t))
+	m.startFormat4(3)
+	m.wantFormat(metadata.Format4, "no node has format 3")
+	defer background.Go(c.RaiseFormat)()
+	wait.Until(t, "the first user", func() bool { return c.Image().Users().Len() > 0 })
 	wantIterations(t, c, map[string]int32{"admin": 1})
 }

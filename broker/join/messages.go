@@ -40,6 +40,8 @@ type request struct {
 	Self     Self   `json:"self"`
 	Dialed   string `json:"dialed,omitempty"`   // the host at which the newcomer reaches the node
 	Replaced bool   `json:"replaced,omitempty"` // see Keyring.Replaced
+	// Format is the newest one that a newcomer reads. Those of Format4 do not say it.
+	Format int16 `json:"format,omitempty"`
 	// Roster is what a member announces.
 	Roster *Roster `json:"roster,omitempty"`
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"blumfeld/broker/network"
+	"blumfeld/controller/metadata"
 	"blumfeld/internal/backoff"
 	"blumfeld/logstore/vfs"
 )
@@ -191,7 +192,9 @@ func (n Newcomer) join(ctx context.Context, settings *tls.Config, key *ecdsa.Pri
 		if i > 0 && (address == asked || address == own) {
 			continue
 		}
-		out, _, err := exchange(ctx, n.Network, address, settings, request{Op: opJoin, Secret: n.Token.secret, Self: n.Self, Dialed: hostOf(address), Replaced: n.Replaced})
+		out, _, err := exchange(ctx, n.Network, address, settings, request{
+			Op: opJoin, Secret: n.Token.secret, Self: n.Self, Dialed: hostOf(address), Replaced: n.Replaced, Format: metadata.NewestFormat,
+		})
 		if err == nil {
 			return n.accept(out, key, h)
 		}

@@ -175,6 +175,9 @@ func (s *Service) admit(ctx context.Context, in request, client *x509.Certificat
 	if isNew && in.Self.Security != s.Self.Security {
 		return nil, final{fmt.Errorf("the cluster has %s, but this node has %s: give all nodes the same security", s.Self.Security, printable(in.Self.Security))}
 	}
+	if reads, uses := max(in.Format, metadata.Format4), c.Image().Format(); isNew && reads < uses { // it would be a member that cannot start
+		return nil, final{fmt.Errorf("the cluster has format %d, but this node reads formats up to %d: give it the version of the other nodes", uses, reads)}
+	}
 	node := Member{NodeID: in.Self.NodeID, Key: keyOf(client.PublicKey), Host: in.Self.Host, Port: in.Self.Port}
 	me := Member{NodeID: s.Self.NodeID, Key: keyOf(k.key.Load().Public()), Host: s.Self.Host, Port: s.Self.Port}
 	if node.Host == "" {

@@ -49,6 +49,7 @@ func updateJoined(t *testing.T, args ...string) {
 			j.workUnder(leader)
 		}
 	}
+	j.awaitFormat()
 	j.comeBack(j.crash, j.All()...)
 	j.workUnder(0)
 	j.check()

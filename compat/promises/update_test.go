@@ -25,13 +25,12 @@ import (
 
 var seed = flag.Uint64("seed", 1, "seed of the random choices of the clients; 0: a random seed")
 
-var formatRaised = regexp.MustCompile(`the cluster now uses a newer format.* format=4\b`)
+var formatRaised = regexp.MustCompile(`the cluster now uses a newer format.* format=5\b`)
 
 // TestUpdate updates the nodes of a cluster to today's version, one after the other, while clients work. At the end all nodes are killed. No
 // acknowledged record, transaction, committed offset or schema may be lost.
 //
-// From format 3, a node can go back as long as another node has the old program, and the format rises with the last update. The released
-// version has today's format, so it can also come back afterwards.
+// A node can go back as long as another node has the old program, and the format rises with the last update.
 func TestUpdate(t *testing.T) {
 	old, released, today := commits["format-3"].binary, commits["released"].binary, today.binary
 	args := append(process.Overrides(append(members.BrokerSettings(true), "group.min.session.timeout.ms=1000",
@@ -63,17 +62,17 @@ func TestUpdate(t *testing.T) {
 
 	t.Run("a single node", func(t *testing.T) {
 		u := startUpdate(t, singleNode(t, released, args...))
-		u.replace(0, today, u.Kill)
-		u.replace(0, released, u.Stop)
-		u.check()
+		u.finish(0, u.Kill)
 	})
 	t.Run("three nodes", func(t *testing.T) {
 		u := startUpdate(t, must(process.Cluster(released, t.TempDir(), 3, args...))(t))
 		u.replace(0, today, u.Stop)
 		u.replace(1, today, u.Kill)
-		u.replace(2, today, u.Stop)
 		u.replace(0, released, u.Kill)
-		u.check()
+		u.replace(2, today, u.Stop)
+		u.replace(1, released, u.Stop)
+		u.replace(0, today, u.Kill)
+		u.finish(1, u.Stop)
 	})
 	t.Run("three joined nodes", func(t *testing.T) { updateJoined(t) })
 	t.Run("three joined nodes with logins", func(t *testing.T) { updateJoined(t, withLogins...) })
@@ -170,9 +169,7 @@ func (u *update) restart(i int, program string, end func(...int) error) {
 func (u *update) finish(last int, end func(...int) error) {
 	old := u.Options[last].Binary
 	u.restart(last, today.binary, end)
-	for i, b := range u.Processes {
-		wait.Until(u.t, fmt.Sprintf("node %d logs the new format", i+1), func() bool { return formatRaised.MatchString(b.Stderr()) })
-	}
+	u.awaitFormat()
 	u.work()
 
 	// The last broker and the last node differ if the nodes have one role each.
@@ -187,12 +184,18 @@ func (u *update) finish(last int, end func(...int) error) {
 	u.check()
 }
 
-func (u *update) wantRefusal(i int, old string) {
-	options := u.Options[i]
+func (n *nodes) awaitFormat() {
+	for i, b := range n.Processes {
+		wait.Until(n.t, fmt.Sprintf("node %d logs the new format", i+1), func() bool { return formatRaised.MatchString(b.Stderr()) })
+	}
+}
+
+func (n *nodes) wantRefusal(i int, old string) {
+	options := n.Options[i]
 	options.Binary = old
-	exit, err := process.Run(limited(u.t), options)
+	exit, err := process.Run(limited(n.t), options)
 	if err != nil || exit.Code != 1 || !strings.Contains(exit.Stderr, "written by a newer version of the program") {
-		u.t.Fatalf("the old program on node %d: exit code %d, error %v; want a refusal because of the format\n%s", i+1, exit.Code, err, exit.Stderr)
+		n.t.Fatalf("the old program on node %d: exit code %d, error %v; want a refusal because of the format\n%s", i+1, exit.Code, err, exit.Stderr)
 	}
 }
 

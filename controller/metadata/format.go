@@ -21,8 +21,10 @@ const (
 	Format3 int16 = 3
 	// Format4: see docs/updates.md.
 	Format4 int16 = 4
+	// Format5: only the manifest of a log directory says which logs it has, and what they have lost.
+	Format5 int16 = 5
 
-	NewestFormat = Format4
+	NewestFormat = Format5
 )
 
 // errFormat is returned for a store with a level that this program cannot read.

@@ -198,7 +198,7 @@ func TestDamagedKeys(t *testing.T) {
 }
 
 func TestNewerFormat(t *testing.T) {
-	newer := []store.KV{{Key: formatKey, Value: []byte("5"), ModRevision: 2}}
+	newer := []store.KV{{Key: formatKey, Value: putFormat(NewestFormat + 1).Value, ModRevision: 2}}
 	if _, err := Load(newer, 2, nil); !errors.Is(err, errFormat) {
 		t.Errorf("Load of a newer format returns the error %v, want errFormat", err)
 	}

@@ -51,6 +51,11 @@ func actions() []action {
 			pick: func(p *plan) bool { return len(p.up()) > 1 && p.harm(p.brokers()) && p.leaves() }},
 		{usage: "update NODE...", weight: 20, released: true, do: each((*world).update),
 			pick: func(p *plan) bool { return p.some(p.old, 3) && p.outOf(&p.old, &p.down) }},
+		// The node gets the released version again, which another node still has.
+		{usage: "go-back NODE", weight: 10, released: true, do: each((*world).goBack),
+			pick: func(p *plan) bool {
+				return len(p.old) > 0 && p.one(except(p.members, p.old...)) && p.into(&p.old) && p.outOf(&p.down)
+			}},
 		{usage: "secure", weight: 1, do: together((*world).makeSecure),
 			pick: func(p *plan) bool { return !p.Static && !p.Secure && set(&p.Secure, true) && set(&p.down, nil) }},
 

@@ -18,6 +18,15 @@ func (w *world) update(n *node) error {
 	return w.start(n)
 }
 
+func (w *world) goBack(n *node) error {
+	if !slices.ContainsFunc(w.members(), func(m *node) bool { return m.binary == w.Released }) {
+		return errors.New("all nodes are updated, so the format can have risen")
+	}
+	w.stopAll(n)
+	n.binary = w.Released
+	return w.start(n)
+}
+
 func (w *world) makeSecure(...*node) error {
 	w.stopAll(w.nodes...)
 	w.secure = true
@@ -91,6 +100,9 @@ func (w *world) gather(first *node) {
 		}
 	}
 	for _, n := range w.members() {
+		if first.binary == w.Binary {
+			n.binary = w.Binary // the command has raised the format
+		}
 		switch n.stale = n != first; {
 		case n == first:
 		case n.binary == w.Released: // its recipe
