@@ -27,7 +27,7 @@ type Health struct {
 // Health reads the facts, with a fixed number of requests to each broker. It fails only if no seed answers.
 func (c *Client) Health(ctx context.Context) (*Health, error) { return c.health(ctx, true) }
 
-// QuickHealth is Health without the transactions, whose check makes the brokers open all idle logs.
+// QuickHealth is Health without the transactions, whose check asks about each partition.
 func (c *Client) QuickHealth(ctx context.Context) (*Health, error) { return c.health(ctx, false) }
 
 func (c *Client) health(ctx context.Context, transactions bool) (*Health, error) {

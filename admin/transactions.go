@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/internal/backoff"
+	"blumfeld/internal/listoffsets"
 )
 
 const transactionTopic = "__transaction_state"
@@ -127,16 +128,48 @@ type Hanging struct {
 	coordinatorEpoch int32
 }
 
+// stable returns the partitions that read_committed consumers can read to their end. Unlike a question about producers, this loads no idle log.
+func (c *Client) stable(ctx context.Context, topics []*Topic) map[Place]bool {
+	ends := func(isolation int8) map[Place]int64 {
+		requests := make(map[int32]kmsg.Request)
+		for _, t := range topics {
+			for _, p := range t.Partitions {
+				if c.reaches(p.Leader) {
+					in, _ := requests[p.Leader].(*kmsg.ListOffsetsRequest)
+					in = listoffsets.Add(in, t.Name, p.ID, Latest)
+					in.IsolationLevel, requests[p.Leader] = isolation, in
+				}
+			}
+		}
+		found := make(map[Place]int64)
+		for _, out := range askEach[*kmsg.ListOffsetsResponse](ctx, c, requests) {
+			for _, p := range listoffsets.Answers(out) {
+				if p.ErrorCode == 0 { // no gap: the producers can still tell
+					found[Place{p.Topic, p.Partition}] = p.Offset
+				}
+			}
+		}
+		return found
+	}
+	const readUncommitted, readCommitted = 0, 1
+	before, stable := ends(readUncommitted), make(map[Place]bool)
+	for p, offset := range ends(readCommitted) {
+		end, known := before[p]
+		stable[p] = known && offset >= end
+	}
+	return stable
+}
+
 // openInLogs returns the transactions that are open in the logs of the leaders that answer.
 func (c *Client) openInLogs(ctx context.Context, topics []*Topic) map[Hanging]bool {
-	requests := make(map[int32]kmsg.Request)
+	stable, requests := c.stable(ctx, topics), make(map[int32]kmsg.Request)
 	for _, t := range topics {
 		led := make(map[int32][]int32)
 		for _, p := range t.Partitions {
-			if c.reaches(p.Leader) {
-				led[p.Leader] = append(led[p.Leader], p.ID)
-			} else {
+			if !c.reaches(p.Leader) {
 				c.addGap(errNoLeader)
+			} else if !stable[Place{t.Name, p.ID}] {
+				led[p.Leader] = append(led[p.Leader], p.ID)
 			}
 		}
 		for broker, partitions := range led {
