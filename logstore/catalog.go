@@ -65,16 +65,19 @@ func (c *catalog) set(tp topicPartition, edit func(*manifest.Record)) {
 	if edit(&s.Record); *s == (slot{}) {
 		delete(c.slots, tp)
 	}
-	if s.Record == old {
-		return
+	if s.Record != old {
+		c.noteChange(tp, old.Log, &s.Log)
 	}
+}
+
+func (c *catalog) noteChange(tp topicPartition, old manifest.Log, s *manifest.Log) {
 	c.changes++
 	c.unsaved[tp] = change{c.changes, c.unsaved[tp].layout || s.Layout != old.Layout}
 	if old.Exists && !s.Exists {
 		c.dropped[tp] = c.changes
 	}
 	for i, e := range exports {
-		was, is, file := *e.offset(&old.Log), *e.offset(&s.Log), &c.exports[i]
+		was, is, file := *e.offset(&old), *e.offset(s), &c.exports[i]
 		file.stale = file.stale || is != was || s.Exists != old.Exists && !e.sparse
 		file.due = file.due || is < was && s.Exists && e.trusted
 	}

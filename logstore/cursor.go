@@ -89,6 +89,22 @@ func (c *cursor) next() (header, error) {
 	return h, nil
 }
 
+// each calls `visit` for the remaining headers until it fails, and closes the cursor. With io.EOF, `visit` ends the loop without an error.
+func (c *cursor) each(visit func(header) error) error {
+	defer c.close()
+	for {
+		h, err := c.next()
+		if err == nil {
+			err = visit(h)
+		}
+		if err == io.EOF {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+}
+
 // buffered returns the bytes in the buffer from pos on, up to the end of the range.
 func (c *cursor) buffered() []byte {
 	if c.pos < c.at || c.pos >= c.at+int64(c.n) {

@@ -2,14 +2,11 @@ package logstore
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 
 	"blumfeld/logstore/vfs"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // HadCleanShutdown reports whether the previous process closed the directory. If not, acknowledged records may be lost,
@@ -32,14 +29,8 @@ func (d *Dir) removeCleanShutdownFile() error {
 	if err == nil {
 		err = d.syncFolder(d.path)
 	}
-	if err != nil {
-		if !IsTransient(err) {
-			d.fail(err)
-		}
-		return fmt.Errorf("%s: %w: %w", d.path, err, kerr.KafkaStorageError)
-	}
-	d.cleanFileRemoved.Store(true)
-	return nil
+	d.cleanFileRemoved.Store(err == nil)
+	return d.failed(d.path, err)
 }
 
 // Close flushes and closes all logs. Then it writes the manifest, the checkpoints and the clean-shutdown file. With that file the

@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"path"
@@ -17,11 +18,7 @@ func (d *Dir) SyncNames() error {
 		return err
 	}
 	d.namesChanged()
-	err := d.syncNames()
-	if err != nil && !IsTransient(err) {
-		d.fail(err)
-	}
-	return err
+	return d.failed(d.path, d.syncNames())
 }
 
 // syncNames syncs the directory if a folder was created or renamed. If another goroutine is syncing the
@@ -69,4 +66,16 @@ func (d *Dir) syncFolder(name string) error {
 		return &syncError{err}
 	}
 	return err
+}
+
+// writeFile replaces the contents of a file in place, without a sync.
+func (d *Dir) writeFile(name string, contents []byte) error {
+	f, err := d.fs.Create(name)
+	if err != nil {
+		return err
+	}
+	if err = truncateLeftover(f); err == nil && len(contents) > 0 {
+		_, err = f.WriteAt(contents, 0)
+	}
+	return cmp.Or(err, f.Close())
 }

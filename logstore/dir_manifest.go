@@ -10,8 +10,6 @@ import (
 
 	"blumfeld/logstore/internal/manifest"
 	"blumfeld/logstore/vfs"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 const manifestFile = "log-manifest"
@@ -82,16 +80,7 @@ func (d *Dir) save(logs ...*Log) error {
 	d.mu.Lock()
 	d.catalog.wanted = append(d.catalog.wanted, logs...)
 	d.mu.Unlock()
-	return d.manifest.commits.do(func() error {
-		err := d.commit()
-		if err == nil {
-			return nil
-		}
-		if !IsTransient(err) {
-			d.fail(err)
-		}
-		return fmt.Errorf("checkpoint: %w: %w", err, kerr.KafkaStorageError)
-	})
+	return d.manifest.commits.do(func() error { return d.failed("checkpoint", d.commit()) })
 }
 
 func (d *Dir) commit() error {

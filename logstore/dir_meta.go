@@ -65,10 +65,7 @@ func (d *Dir) SetClusterID(id string) error {
 	m := d.meta
 	m.clusterID = id
 	if err := vfs.WriteFileAtomic(d.fs, d.path, d.file(metaPropertiesFile), m.format()); err != nil {
-		if !IsTransient(err) {
-			d.fail(err)
-		}
-		return err
+		return d.failed(d.path, err)
 	}
 	d.meta = m
 	return nil

@@ -53,3 +53,14 @@ func (d *Dir) usable() error {
 	}
 	return nil
 }
+
+// failed takes the directory offline, unless an error is temporary. It returns the error for callers.
+func (d *Dir) failed(doing string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if !IsTransient(err) {
+		d.fail(err)
+	}
+	return fmt.Errorf("%s: %w: %w", doing, err, kerr.KafkaStorageError)
+}

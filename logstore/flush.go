@@ -55,6 +55,10 @@ func (l *Log) flushTo(offset int64) error {
 	if l.recoveryPoint.Load() >= offset && l.gapEnd.Load() > offset {
 		return nil
 	}
+	return l.flush()
+}
+
+func (l *Log) flush() error {
 	if err := l.use(); err != nil {
 		return err
 	}

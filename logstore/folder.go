@@ -39,8 +39,8 @@ func (f *folder) listed(base, size int64) (s manifest.Segment, ok bool) {
 	return s, false
 }
 
-func (f *folder) has(name string) bool {
-	_, found := slices.BinarySearchFunc(f.entries, name, func(e vfs.Entry, name string) int { return strings.Compare(e.Name, name) })
+func (f *folder) has(base int64, suffix string) bool {
+	_, found := slices.BinarySearchFunc(f.entries, fileName("", base, suffix), func(e vfs.Entry, name string) int { return strings.Compare(e.Name, name) })
 	return found
 }
 
@@ -135,11 +135,8 @@ func (l *Log) foreignSegments(f *folder) (map[int64]bool, error) {
 
 // endOf returns the end offset of a segment's batches, or its base offset if they are damaged.
 func (l *Log) endOf(f *folder, file segmentFile) (int64, error) {
-	s := newSegment(l, l.path, file.base)
+	s := l.foundSegment(f, file)
 	defer s.closeFiles()
-	if s.size = min(file.Size, math.MaxInt32); f.has(fileName("", s.base, indexSuffix)) {
-		s.offsets.Found()
-	}
 	_, end, err := s.truncationPoint(math.MaxInt64)
 	if errors.Is(err, kerr.CorruptMessage) || err == nil && !s.fits(end-1) {
 		return s.base, nil

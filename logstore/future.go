@@ -182,12 +182,7 @@ func (l *Log) SkipTo(offset int64) error {
 		return err
 	}
 	defer l.release()
-	l.mu.Lock()
-	err := func() error {
-		defer l.mu.Unlock()
-		if l.closed.Load() {
-			return errClosed(l.tp.name())
-		}
+	err := l.locked(func() error {
 		if offset <= l.logEnd.Load() {
 			return nil
 		}
@@ -196,7 +191,7 @@ func (l *Log) SkipTo(offset int64) error {
 		}
 		l.logEnd.Store(offset)
 		return nil
-	}()
+	})
 	if err != nil {
 		return err
 	}
@@ -207,19 +202,7 @@ func (l *Log) SkipTo(offset int64) error {
 // snapshot of the log durable. Flush is not enough: if all records are already on disk, it does nothing, although the
 // folder name and the snapshot are new. After Persist the replaced log can be deleted.
 func (l *Log) Persist() error {
-	if err := l.use(); err != nil {
-		return err
-	}
-	defer l.release()
-	err := l.flushes.do(func() error {
-		l.flushMu.Lock()
-		defer l.flushMu.Unlock()
-		if err := l.online(); err != nil {
-			return err
-		}
-		return l.flushLocked()
-	})
-	if err != nil {
+	if err := l.flush(); err != nil {
 		return err
 	}
 	// Without a new record, recovery would remove the snapshot, because it is above the old recovery point.

@@ -7,14 +7,12 @@ import (
 	"io"
 	"io/fs"
 	"math"
-	"slices"
 	"strings"
 
 	"blumfeld/logstore/checkpoint"
 	"blumfeld/logstore/index"
 	"blumfeld/logstore/internal/manifest"
 	"blumfeld/logstore/vfs"
-	"blumfeld/protocol/batch"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -63,7 +61,7 @@ func (l *Log) load(clean, whole bool) error {
 // loadSegments is the main part of `load`. The log must reach its recovery point if `whole` is true.
 func (l *Log) loadSegments(f folder, whole bool) error {
 	clean := f.clean
-	segments, needTxnIndex, err := l.listSegments(f.entries, f.files)
+	segments, needTxnIndex, err := l.listSegments(&f)
 	if err != nil {
 		return err
 	}
@@ -239,20 +237,10 @@ func (l *Log) writeTopicID() error {
 	if l.topicID == [16]byte{} {
 		return nil
 	}
-	f, err := l.dir.fs.Create(l.file(partitionMetadataFile))
-	if err != nil {
-		return err
-	}
-	defer f.Close()
 	l.metaDirty = true
 	l.namesDirty.Store(true)
-	if err := f.Truncate(0); err != nil {
-		return err
-	}
-	if _, err = f.WriteAt(formatPartitionMetadata(l.topicID), 0); err == nil {
-		l.noteIDFile()
-	}
-	return err
+	defer l.noteIDFile()
+	return l.dir.writeFile(l.file(partitionMetadataFile), formatPartitionMetadata(l.topicID))
 }
 
 // noteIDFile spares Close a read of the topic id.
@@ -265,72 +253,49 @@ func (l *Log) noteIDFile() {
 //
 // A .txnindex.deleted file means that its segment was deleted or replaced. If the segment exists, a crash may have
 // brought it back without its transaction index. The result needTxnIndex lists these segments.
-func (l *Log) listSegments(entries []vfs.Entry, files []segmentFile) (segments, needTxnIndex []*segment, err error) {
-	names := make(map[string]bool, len(entries))
-	deletedTxnIndexes := make(map[int64]bool)
-	for _, e := range entries {
-		if e.IsDir {
-			continue
+func (l *Log) listSegments(f *folder) (segments, needTxnIndex []*segment, err error) {
+	for _, e := range f.entries {
+		name, deleted := strings.CutSuffix(e.Name, deletedSuffix)
+		_, isLog := parseFileName(name, logSuffix) // see removeDeleted
+		remove := deleted && !isLog || strings.HasSuffix(name, cleanedSuffix) || strings.HasSuffix(name, copySuffix)
+		if base, ok := parseFileName(name, txnIndexSuffix); ok {
+			remove = !f.has(base, logSuffix) // a new segment with this base offset must not get the aborted transactions
 		}
-		if strings.HasSuffix(e.Name, deletedSuffix) || strings.HasSuffix(e.Name, cleanedSuffix) || strings.HasSuffix(e.Name, ".tmp") {
-			if base, ok := parseFileName(e.Name, txnIndexSuffix+deletedSuffix); ok {
-				deletedTxnIndexes[base] = true
-				continue // restoreTxnIndex removes this file later
-			}
-			if _, ok := parseFileName(e.Name, logSuffix+deletedSuffix); ok {
-				continue // see removeDeleted
-			}
+		if remove && !e.IsDir {
 			if err := l.dir.removeIfExists(l.file(e.Name)); err != nil {
 				return nil, nil, err
 			}
-			continue
 		}
-		names[e.Name] = true
 	}
-	for _, f := range files {
-		if f.deleted {
+	for _, file := range f.files {
+		if file.deleted {
 			continue
 		}
-		base := f.base
-		s := newSegment(l, l.path, base)
-		s.size = min(f.Size, math.MaxInt32)
-		s.modTime = f.ModTime.UnixMilli()
-		s.created, s.allocated, s.trustedFrom = s.modTime, s.size, s.size
-		if names[f.name[:20]+indexSuffix] {
-			s.offsets.Found()
+		s := l.foundSegment(f, file)
+		if n := len(segments); n > 0 {
+			segments[n-1].next = s.base
 		}
-		if names[f.name[:20]+timeIndexSuffix] {
-			s.times.Found()
-		}
-		if names[f.name[:20]+txnIndexSuffix] {
-			s.ensureTxnIndex().Found()
-		}
-		segments = append(segments, s)
-		if deletedTxnIndexes[base] {
+		if segments = append(segments, s); f.has(s.base, txnIndexSuffix+deletedSuffix) {
 			needTxnIndex = append(needTxnIndex, s)
-			delete(deletedTxnIndexes, base)
 		}
-	}
-	for base := range deletedTxnIndexes {
-		if err := l.dir.removeIfExists(fileName(l.path, base, txnIndexSuffix+deletedSuffix)); err != nil {
-			return nil, nil, err
-		}
-	}
-	for name := range names {
-		base, ok := parseFileName(name, txnIndexSuffix)
-		if ok && !names[fileName("", base, logSuffix)] {
-			// The segment no longer exists. A new segment with this base offset must not get the aborted transactions
-			// of the old segment.
-			if err := l.dir.removeIfExists(l.file(name)); err != nil {
-				return nil, nil, err
-			}
-		}
-	}
-	slices.SortFunc(segments, func(a, b *segment) int { return int(min(1, max(-1, a.base-b.base))) })
-	for i, s := range segments[:max(0, len(segments)-1)] {
-		s.next = segments[i+1].base
 	}
 	return segments, needTxnIndex, nil
+}
+
+func (l *Log) foundSegment(f *folder, file segmentFile) *segment {
+	s := newSegment(l, l.path, file.base)
+	s.size, s.modTime = min(file.Size, math.MaxInt32), file.ModTime.UnixMilli()
+	s.created, s.allocated, s.trustedFrom = s.modTime, s.size, s.size
+	if f.has(s.base, indexSuffix) {
+		s.offsets.Found()
+	}
+	if f.has(s.base, timeIndexSuffix) {
+		s.times.Found()
+	}
+	if f.has(s.base, txnIndexSuffix) {
+		s.ensureTxnIndex().Found()
+	}
+	return s
 }
 
 func (l *Log) loadEpochs(clean bool) error {
@@ -360,10 +325,14 @@ func (l *Log) learnEpochs(clean bool) error {
 		if s.base >= point || s.size == 0 {
 			continue
 		}
-		err := s.eachHeader(func(b batch.Batch) bool {
-			learned = AppendEpochRun(learned, b)
-			return b.LastOffset()+1 < point
+		s.mu.Lock()
+		err := s.eachHeader(0, func(h header) error {
+			if learned = AppendEpochRun(learned, h.b); h.b.LastOffset()+1 >= point {
+				return io.EOF
+			}
+			return nil
 		})
+		s.mu.Unlock()
 		if errors.Is(err, kerr.CorruptMessage) {
 			learned = nil
 		} else if err != nil {
@@ -380,25 +349,14 @@ func (l *Log) learnEpochs(clean bool) error {
 	return l.markChanged() // so that Close saves them
 }
 
-// eachHeader calls `visit` with the header of each batch, until it returns false.
-func (s *segment) eachHeader(visit func(batch.Batch) bool) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// eachHeader is cursor.each from a position on. The caller holds mu.
+func (s *segment) eachHeader(from int64, visit func(header) error) error {
 	h, err := s.open()
 	if err != nil {
 		return err
 	}
-	c := newCursor(h.f, s.path(), 0, s.size)
-	defer c.close()
-	for {
-		b, err := c.next()
-		if err == io.EOF || err == nil && !visit(b.b) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-	}
+	c := newCursor(h.f, s.path(), from, s.size)
+	return c.each(visit)
 }
 
 // maxBareBytes limits a bare segment: a last segment without index files. `load` reads its batch headers instead. That is about as much
@@ -458,10 +416,6 @@ func (s *segment) loadEnd() error {
 	if !bare && (!s.offsets.Exists() || !s.times.Exists()) {
 		return &fs.PathError{Op: "open", Path: s.offsets.Path, Err: fs.ErrNotExist} // recovery creates the missing file
 	}
-	h, err := s.open()
-	if err != nil {
-		return err
-	}
 	from := int64(0)
 	last, found, err := s.offsets.Last(s)
 	if err != nil {
@@ -472,19 +426,13 @@ func (s *segment) loadEnd() error {
 			return fmt.Errorf("%s: last entry points to byte %d of %d: %w", s.offsets.Path, from, s.size, kerr.CorruptMessage)
 		}
 	}
-	c := newCursor(h.f, s.path(), from, s.size)
-	defer c.close()
-	for {
-		b, err := c.next()
-		if err == io.EOF {
-			break
+	if err := s.eachHeader(from, func(h header) error {
+		if s.next = h.b.LastOffset() + 1; bare {
+			s.raiseMaxTime(h.b)
 		}
-		if err != nil {
-			return err
-		}
-		if s.next = b.b.LastOffset() + 1; bare {
-			s.raiseMaxTime(b.b)
-		}
+		return nil
+	}); err != nil {
+		return err
 	}
 	if bare && s.next != s.log.recoveryPoint.Load() { // Close has not left this segment
 		return &fs.PathError{Op: "open", Path: s.offsets.Path, Err: fs.ErrNotExist}
@@ -516,25 +464,14 @@ func (s *segment) rebuildIndexes(cfg *Config) error {
 		return err
 	}
 	s.maxTime, s.hasMaxTime, s.sinceIndex = index.NoTime(s.base), true, 0
-	h, err := s.open()
-	if err != nil {
-		return err
+	err := s.eachHeader(0, func(h header) error {
+		if !s.fits(h.b.LastOffset()) {
+			return io.EOF
+		}
+		return s.addToIndexes(h.b, h.pos, int64(h.size), cfg)
+	})
+	if errors.Is(err, kerr.CorruptMessage) {
+		return nil
 	}
-	c := newCursor(h.f, s.path(), 0, s.size)
-	defer c.close()
-	for {
-		b, err := c.next()
-		if err == io.EOF || errors.Is(err, kerr.CorruptMessage) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if !s.fits(b.b.LastOffset()) {
-			return nil
-		}
-		if err := s.addToIndexes(b.b, b.pos, int64(b.size), cfg); err != nil {
-			return err
-		}
-	}
+	return err
 }

@@ -235,6 +235,20 @@ func (l *Log) online() error {
 	return l.dir.usable()
 }
 
+// locked runs a change under the writer lock, unless the log is closed.
+func (l *Log) locked(change func() error) error {
+	if err := l.useToChange(); err != nil {
+		return err
+	}
+	defer l.release()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.closed.Load() {
+		return errClosed(l.tp.name())
+	}
+	return change()
+}
+
 // shut makes all further operations fail, and waits for the running ones that change files. It reports whether the log was open.
 func (l *Log) shut(deleted bool) bool {
 	l.stopCleaning()

@@ -99,10 +99,7 @@ func (d *Dir) vouch(format5 bool) (err error) {
 	case sharedVoucher:
 		err = d.fs.MkdirAll(d.file(voucher))
 	default:
-		var f vfs.File
-		if f, err = d.fs.Create(d.file(voucher)); err == nil {
-			err = f.Close()
-		}
+		err = d.writeFile(d.file(voucher), nil)
 	}
 	for i := 0; i < len(obsolete) && err == nil; i++ {
 		err = d.fs.RemoveAll(d.file(obsolete[i]))

@@ -63,18 +63,13 @@ func (l *Log) AppendMarker(m Marker, leaderEpoch int32) (AppendInfo, error) {
 		b.StampLogAppendTime(now)
 		info.LogAppendTime = now
 	}
-	err := func() error {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		if l.closed.Load() {
-			return errClosed(l.tp.name())
-		}
+	err := l.locked(func() error {
 		info.LogStart = l.logStart.Load()
 		if err := l.producers.CheckMarker(m); err != nil {
 			return fmt.Errorf("%s: %w", l.tp.name(), err)
 		}
 		return l.writeAtEnd(b, leaderEpoch, cfg, now, &info)
-	}()
+	})
 	if err != nil {
 		return info, err
 	}

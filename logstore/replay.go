@@ -161,25 +161,16 @@ func (l *Log) writeSnapshot() error {
 	if at == l.lastSnapshot {
 		return nil
 	}
-	name := fileName(l.path, at, snapshotSuffix)
-	f, err := l.dir.fs.Create(name)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
+	err := l.dir.writeFile(fileName(l.path, at, snapshotSuffix), l.producers.Snapshot()) // after an error the file may exist too
 	if i, found := slices.BinarySearch(l.snapshots, at); !found {
 		l.snapshots = slices.Insert(l.snapshots, i, at)
 	}
 	l.namesDirty.Store(true)
 	l.unsyncedSnapshots = append(l.unsyncedSnapshots, at)
-	if err := f.Truncate(0); err != nil {
-		return err
+	if err == nil {
+		l.lastSnapshot = at
 	}
-	if _, err := f.WriteAt(l.producers.Snapshot(), 0); err != nil {
-		return err
-	}
-	l.lastSnapshot = at
-	return nil
+	return err
 }
 
 func (l *Log) removeSnapshot(at int64) error {

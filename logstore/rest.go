@@ -175,14 +175,7 @@ func (c *resting) writeUnsynced() error {
 	if c.newEpochs = c.recoveryPoint.Load() > 0; c.newEpochs {
 		name += copySuffix
 	}
-	f, err := c.dir.fs.Create(name)
-	if err != nil {
-		return err
-	}
-	if err = truncateLeftover(f); err == nil {
-		_, err = f.WriteAt(contents, 0)
-	}
-	return errors.Join(err, f.Close())
+	return c.dir.writeFile(name, contents)
 }
 
 func (c *resting) nameEpochs() error {

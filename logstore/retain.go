@@ -20,27 +20,17 @@ import (
 //
 // Without cleanup.policy=delete only segments below the log start are deleted.
 func (l *Log) Retain(now int64) (deletedSegments int, err error) {
-	if err := l.online(); err != nil {
-		return 0, err
+	if n, err := l.dueSegments(now); n == 0 && err == nil {
+		return 0, l.online()
 	}
-	n, err := l.dueSegments(now)
-	if n == 0 && err == nil {
-		return 0, nil
-	}
-	if err := l.useToChange(); err != nil {
-		return 0, err
-	}
-	defer l.release()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.closed.Load() {
-		return 0, errClosed(l.tp.name())
-	}
-	if n, err = l.dueSegments(now); n > 0 {
-		deleted, deleteErr := l.deleteOldest(now, n)
-		n, err = deleted, cmp.Or(deleteErr, err)
-	}
-	return n, l.failed("retention", err)
+	err = l.locked(func() (err error) {
+		n, dueErr := l.dueSegments(now)
+		if n > 0 {
+			deletedSegments, err = l.deleteOldest(now, n)
+		}
+		return l.failed("retention", cmp.Or(err, dueErr))
+	})
+	return deletedSegments, err
 }
 
 // dueSegments returns how many segments Retain deletes. It wakes no log.
@@ -169,71 +159,41 @@ func (l *Log) raiseStart(offset int64) {
 //
 // Errors: kerr.OffsetOutOfRange if the offset is above the high watermark.
 func (l *Log) DeleteRecordsBefore(offset int64) (logStart int64, err error) {
-	if err := l.useToChange(); err != nil {
-		return 0, err
-	}
-	defer l.release()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.closed.Load() {
-		return 0, errClosed(l.tp.name())
-	}
-	hw := l.highWatermark.Load()
-	if offset == -1 {
-		offset = hw
-	}
-	if offset < 0 || offset > hw {
-		return 0, fmt.Errorf("%s: delete records before %d, the high watermark is %d: %w", l.tp.name(), offset, hw, kerr.OffsetOutOfRange)
-	}
-	l.raiseStart(offset)
-	return l.logStart.Load(), nil
+	err = l.locked(func() error {
+		hw := l.highWatermark.Load()
+		if offset == -1 {
+			offset = hw
+		}
+		if offset < 0 || offset > hw {
+			return fmt.Errorf("%s: delete records before %d, the high watermark is %d: %w", l.tp.name(), offset, hw, kerr.OffsetOutOfRange)
+		}
+		l.raiseStart(offset)
+		logStart = l.logStart.Load()
+		return nil
+	})
+	return logStart, err
 }
 
 // RollIfDue begins a new segment if the active segment is older than segment.ms. `now` is the current time in ms. Kafka
 // checks the age only when a record is appended. Because of RollIfDue, retention also works for idle logs.
-func (l *Log) RollIfDue(now int64) (rolled bool, err error) {
-	if err := l.useToChange(); err != nil {
-		return false, err
-	}
-	defer l.release()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.closed.Load() {
-		return false, errClosed(l.tp.name())
-	}
-	seg := l.active()
-	if size, _ := seg.extent(); size == 0 {
-		return false, nil
-	}
-	waited, err := seg.timeWaitedForRoll(now, now)
-	if err != nil {
-		return false, l.failed("roll", err)
-	}
-	if waited <= l.cfg.Load().maxSegmentMs()-seg.jitterMs {
-		return false, nil
-	}
-	return l.forceRoll(now)
-}
+func (l *Log) RollIfDue(now int64) (rolled bool, err error) { return l.rollNow(now, true) }
 
 // Roll begins a new segment if the active segment is not empty. `now` is the current time in ms.
-func (l *Log) Roll(now int64) (rolled bool, err error) {
-	if err := l.useToChange(); err != nil {
-		return false, err
-	}
-	defer l.release()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.closed.Load() {
-		return false, errClosed(l.tp.name())
-	}
-	if size, _ := l.active().extent(); size == 0 {
-		return false, nil
-	}
-	return l.forceRoll(now)
-}
+func (l *Log) Roll(now int64) (rolled bool, err error) { return l.rollNow(now, false) }
 
-func (l *Log) forceRoll(now int64) (bool, error) {
-	_, base := l.active().extent()
-	_, err := l.roll(base, now)
-	return err == nil, l.failed("roll", err)
+func (l *Log) rollNow(now int64, ifOld bool) (rolled bool, err error) {
+	err = l.locked(func() (err error) {
+		s := l.active()
+		size, base := s.extent()
+		if ifOld {
+			if waited, err := s.timeWaitedForRoll(now, now); err != nil || waited <= l.cfg.Load().maxSegmentMs()-s.jitterMs {
+				return err
+			}
+		}
+		if rolled = size > 0; rolled {
+			_, err = l.roll(base, now)
+		}
+		return err
+	})
+	return rolled && err == nil, l.failed("roll", err)
 }

@@ -110,32 +110,15 @@ func (s *segment) scanBatches(from int64, visit func(*cursor, header) (more bool
 		return err
 	}
 	defer h.release()
-	s.mu.Lock()
-	v, err := s.offsetView()
-	s.mu.Unlock()
+	pos, err := s.findPosition(h, from, size)
 	if err != nil {
 		return err
 	}
-	defer v.Release()
-	first, err := s.find(h, &v, from, size)
-	if err == io.EOF {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	c := newCursor(h.f, s.path(), first.pos, size)
-	defer c.close()
-	for {
-		b, err := c.next()
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
+	c := newCursor(h.f, s.path(), pos, size)
+	return c.each(func(b header) error {
+		if more, err := visit(&c, b); more || err != nil {
 			return err
 		}
-		if more, err := visit(&c, b); err != nil || !more {
-			return err
-		}
-	}
+		return io.EOF
+	})
 }

@@ -128,7 +128,7 @@ func (l *Log) reload(r manifest.Log) error {
 	if err != nil {
 		return err
 	}
-	segments, _, err := l.listSegments(f.entries, f.files)
+	segments, _, err := l.listSegments(&f)
 	if err != nil {
 		return err
 	}

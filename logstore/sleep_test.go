@@ -14,7 +14,6 @@ import (
 	"testing"
 
 	"blumfeld/logstore/vfs"
-	"blumfeld/protocol/batch"
 )
 
 // openSummarizing opens a directory that writes summaries, and syncs the volume at each Close.
@@ -412,11 +411,11 @@ func (h *history) checkSummary(mem *vfs.Mem) {
 		deleted, err := l.Retain(now)
 		h.fatalIf(l.wake())
 		for _, s := range *l.segments.Load() {
-			h.fatalIf(s.eachHeader(func(b batch.Batch) bool {
-				if b.LastOffset() >= l.logStart.Load() {
+			h.fatalIf(s.eachHeader(0, func(h header) error {
+				if b := h.b; b.LastOffset() >= l.logStart.Load() {
 					state += fmt.Sprintln(l.EpochAt(b.LastOffset()))
 				}
-				return true
+				return nil
 			}))
 		}
 		return fmt.Sprint(state, due, deleted, err, l.Producers(), l.Offsets())

@@ -3,7 +3,6 @@ package logstore
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path"
 	"strings"
@@ -67,17 +66,11 @@ func (d *Dir) walkFile(name string, visit func(batch.Batch) error) error {
 	}
 	defer f.Close()
 	size, err := f.Size()
-	c := newCursor(f, name, 0, size)
-	defer c.close()
-	for err == nil {
-		var h header
-		if h, err = c.next(); err == io.EOF {
-			return nil
-		} else if err == nil {
-			err = visit(h.b)
-		}
+	if err != nil {
+		return err
 	}
-	return err
+	c := newCursor(f, name, 0, size)
+	return c.each(func(h header) error { return visit(h.b) })
 }
 
 // DeleteStray deletes a stray log, if it still exists. The rename comes first, so a crash leaves no half of it.

@@ -2,13 +2,12 @@ package logstore
 
 import (
 	"errors"
-	"fmt"
-	"io"
 	"math"
 	"slices"
 	"strings"
 
 	"blumfeld/logstore/vfs"
+	"blumfeld/protocol/batch"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -184,8 +183,14 @@ func (l *Log) completeSwaps(entries []vfs.Entry) error {
 		if !strings.HasSuffix(name, logSuffix+swapSuffix) {
 			continue
 		}
-		end, err := l.endOfSwapped(name, base)
-		if err != nil {
+		end := base
+		err := l.dir.walkFile(l.file(name), func(b batch.Batch) error {
+			end = b.LastOffset() + 1
+			return nil
+		})
+		if errors.Is(err, kerr.CorruptMessage) {
+			l.logger().Error("damaged segment", "err", err)
+		} else if err != nil {
 			return err
 		}
 		l.logger().Warn("completing an interrupted cleaning", "segment", l.file(name), "end", end)
@@ -254,34 +259,4 @@ func baseOffsetOf(name string) int64 {
 		return -1
 	}
 	return at
-}
-
-// endOfSwapped returns the end offset of a .swap segment, or its base offset if it has no batch.
-func (l *Log) endOfSwapped(name string, base int64) (int64, error) {
-	f, err := l.dir.fs.Open(l.file(name))
-	if err != nil {
-		return 0, err
-	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return 0, err
-	}
-	c := newCursor(f, l.file(name), 0, min(size, math.MaxInt32))
-	defer c.close()
-	end := base
-	for {
-		h, err := c.next()
-		if err == io.EOF {
-			return end, nil
-		}
-		if errors.Is(err, kerr.CorruptMessage) {
-			l.logger().Error("damaged segment", "err", err)
-			return end, nil
-		}
-		if err != nil {
-			return 0, fmt.Errorf("end of %s: %w", name, err)
-		}
-		end = h.b.LastOffset() + 1
-	}
 }

@@ -131,12 +131,7 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 		l.logStart.Store(start)
 		return err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.closed.Load() {
-		return errClosed(l.tp.name())
-	}
-	return l.failedHalfway("truncate", l.startOver(offset, offset))
+	return l.locked(func() error { return l.failedHalfway("truncate", l.startOver(offset, offset)) })
 }
 
 // startsInside reports whether the log is empty and starts inside the first batch of `run`. A client can delete records
@@ -295,30 +290,19 @@ func (s *segment) truncationPoint(offset int64) (pos, end int64, err error) {
 		return 0, 0, err
 	}
 	defer v.Release()
-	first, err := s.find(h, &v, offset, size)
-	switch {
-	case err == io.EOF:
-		pos = size
-	case err != nil:
+	if pos, err = s.findPosition(h, offset, size); err != nil {
 		return 0, 0, err
-	default:
-		pos = first.pos
 	}
 	c, err := s.seek(h, &v, pos, index.UpToPosition(pos-1))
 	if err != nil {
 		return 0, 0, err
 	}
-	defer c.close()
-	for end = s.base; ; {
-		b, err := c.next()
-		if err == io.EOF {
-			return pos, end, nil
-		}
-		if err != nil {
-			return 0, 0, err
-		}
-		end = b.b.LastOffset() + 1
-	}
+	end = s.base
+	err = c.each(func(h header) error {
+		end = h.b.LastOffset() + 1
+		return nil
+	})
+	return pos, end, err
 }
 
 // copyIfShared copies the first pos bytes of the .log to a new file if readers use the .log. Otherwise it returns nil.
@@ -367,11 +351,8 @@ func (s *segment) truncate(pos, end int64, copied *handle) error {
 		s.file = copied
 	} else if err := h.f.Truncate(pos); err != nil {
 		return err
-	} else if pos < s.size && headerMayTear(pos) {
-		if err := syncFile(h.f); err != nil {
-			return err
-		}
 	}
+	mayTear := copied == nil && pos < s.size && headerMayTear(pos)
 	s.size, s.allocated = pos, pos
 	s.trustedFrom = min(s.trustedFrom, pos)
 	s.verified.truncate(pos)
@@ -396,7 +377,10 @@ func (s *segment) truncate(pos, end int64, copied *handle) error {
 		s.hasFirstTime = false
 		s.created = s.modTime
 	}
-	return s.reloadEnd()
+	if err := s.reloadEnd(); err != nil || !mayTear {
+		return err
+	}
+	return s.unlocked(h, func() error { return syncFile(h.f) })
 }
 
 // headerMayTear reports whether a sector ends within the first bytes of a batch, which no checksum covers. Unless the truncation is on disk, a
@@ -427,18 +411,20 @@ func (s *segment) reloadEnd() error {
 	if err != nil {
 		return err
 	}
-	defer c.close()
-	for {
-		b, err := c.next()
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		s.next = b.b.LastOffset() + 1
-		s.raiseMaxTime(b.b)
-	}
+	return c.each(func(h header) error {
+		s.next = h.b.LastOffset() + 1
+		s.raiseMaxTime(h.b)
+		return nil
+	})
+}
+
+// unlocked waits for the disk without mu, which readers need. The caller holds it, and the log's mu.
+func (s *segment) unlocked(h *handle, wait func() error) error {
+	h.retain()
+	defer h.release()
+	s.mu.Unlock()
+	defer s.mu.Lock()
+	return wait()
 }
 
 // copyPrefix copies the first n bytes of the .log to a new file. The caller then renames the new file. If a crash
@@ -449,7 +435,7 @@ func (s *segment) copyPrefix(h *handle, n int64) (*handle, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := copyFile(c.f, h.f, n); err != nil {
+	if err := s.unlocked(h, func() error { return copyFile(c.f, h.f, n) }); err != nil {
 		c.release()
 		// An incomplete copy would keep the disk full. If it cannot be removed, the next copy overwrites it.
 		_ = s.log.dir.removeIfExists(tmp)
@@ -462,16 +448,8 @@ func copyFile(dst, src vfs.File, n int64) error {
 	if err := dst.Truncate(0); err != nil {
 		return err
 	}
-	buf := make([]byte, min(n, 1<<20))
-	for at := int64(0); at < n; {
-		p := buf[:min(int64(len(buf)), n-at)]
-		if m, err := src.ReadAt(p, at); m < len(p) {
-			return err
-		}
-		if _, err := dst.WriteAt(p, at); err != nil {
-			return err
-		}
-		at += int64(len(p))
+	if _, err := io.CopyN(io.NewOffsetWriter(dst, 0), io.NewSectionReader(src, 0, n), n); err != nil {
+		return err
 	}
 	return syncFile(dst)
 }
