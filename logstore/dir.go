@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -80,8 +81,8 @@ type Dir struct {
 	cleanFileRemoved atomic.Bool           // the clean-shutdown file is gone, and the folder was synced
 
 	cleanFileMu sync.Mutex // held while the clean-shutdown file is removed
-	metaMu      sync.Mutex // guards meta and its file
-	meta        metaProperties
+	metaMu      sync.Mutex // held while meta and its file change
+	meta        atomic.Pointer[metaProperties]
 
 	nameMu     sync.Mutex // held while the folder is synced
 	namesDirty atomic.Bool
@@ -150,6 +151,7 @@ func newDir(fsys vfs.FS, name string, o DirOptions) *Dir {
 		manyLogs:  manyLogs,
 		manifest:  manifestWriter{slack: 1 << 20},
 	}
+	d.meta.Store(new(metaProperties))
 	d.worker.now = o.Now
 	d.SetProducerIDExpiration(o.ProducerIDExpirationMs)
 	return d
@@ -180,13 +182,13 @@ func (d *Dir) start() error {
 	return nil
 }
 
-// makeDir creates the directory if it is missing, and makes its name durable.
+// makeDir creates the directory and its parents if they are missing, and makes their names durable.
 func makeDir(fsys vfs.FS, name string) error {
 	_, err := fsys.Stat(name)
-	if !errors.Is(err, fs.ErrNotExist) {
+	if !errors.Is(err, fs.ErrNotExist) || name == path.Dir(name) {
 		return err
 	}
-	if err := fsys.MkdirAll(name); err != nil {
+	if err := cmp.Or(makeDir(fsys, path.Dir(name)), fsys.MkdirAll(name)); err != nil {
 		return err
 	}
 	return fsys.SyncDir(path.Dir(name))

@@ -11,8 +11,8 @@ import (
 func (d *Dir) loadMeta() error {
 	p, err := vfs.ReadFile(d.fs, d.file(metaPropertiesFile), maxMetaBytes)
 	if errors.Is(err, fs.ErrNotExist) {
-		d.meta = metaProperties{nodeID: d.o.NodeID, clusterID: d.o.ClusterID, directoryID: newUUID(d.o.Random)}
-		return vfs.WriteFileAtomic(d.fs, d.path, d.file(metaPropertiesFile), d.meta.format())
+		d.meta.Store(&metaProperties{nodeID: d.o.NodeID, clusterID: d.o.ClusterID, directoryID: newUUID(d.o.Random)})
+		return vfs.WriteFileAtomic(d.fs, d.path, d.file(metaPropertiesFile), d.meta.Load().format())
 	}
 	if err != nil {
 		return err
@@ -24,7 +24,7 @@ func (d *Dir) loadMeta() error {
 	if m.nodeID != d.o.NodeID {
 		return fmt.Errorf("%s has node.id %d, this broker has %d: %w", metaPropertiesFile, m.nodeID, d.o.NodeID, ErrNotOurs)
 	}
-	d.meta = m
+	d.meta.Store(&m)
 	if d.o.ClusterID != "" {
 		return d.SetClusterID(d.o.ClusterID)
 	}
@@ -32,19 +32,11 @@ func (d *Dir) loadMeta() error {
 }
 
 // ClusterID returns the cluster id of the directory, or "" if it has none yet.
-func (d *Dir) ClusterID() string {
-	d.metaMu.Lock()
-	defer d.metaMu.Unlock()
-	return d.meta.clusterID
-}
+func (d *Dir) ClusterID() string { return d.meta.Load().clusterID }
 
 // DirectoryID returns the id of the directory (KIP-858). It is zero if a Kafka version without directory ids created
 // the directory.
-func (d *Dir) DirectoryID() [16]byte {
-	d.metaMu.Lock()
-	defer d.metaMu.Unlock()
-	return d.meta.directoryID
-}
+func (d *Dir) DirectoryID() [16]byte { return d.meta.Load().directoryID }
 
 // SetClusterID writes the cluster id to meta.properties if it has none yet. The error wraps ErrNotOurs if the directory
 // belongs to another cluster. Any other error takes the directory offline, unless it is temporary (see IsTransient). If the
@@ -55,18 +47,18 @@ func (d *Dir) SetClusterID(id string) error {
 	}
 	d.metaMu.Lock()
 	defer d.metaMu.Unlock()
-	switch d.meta.clusterID {
+	switch d.ClusterID() {
 	case id:
 		return nil
 	case "":
 	default:
-		return fmt.Errorf("%s has cluster.id %s, this broker has %s: %w", metaPropertiesFile, d.meta.clusterID, id, ErrNotOurs)
+		return fmt.Errorf("%s has cluster.id %s, this broker has %s: %w", metaPropertiesFile, d.ClusterID(), id, ErrNotOurs)
 	}
-	m := d.meta
+	m := *d.meta.Load()
 	m.clusterID = id
 	if err := vfs.WriteFileAtomic(d.fs, d.path, d.file(metaPropertiesFile), m.format()); err != nil {
 		return d.failed(d.path, err)
 	}
-	d.meta = m
+	d.meta.Store(&m)
 	return nil
 }

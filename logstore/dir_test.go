@@ -3,6 +3,7 @@ package logstore
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -234,5 +235,13 @@ func TestCloseInParallel(t *testing.T) {
 		if _, err := mem.Stat("/data/" + cleanShutdownFile); (err == nil) == bad {
 			t.Errorf("a sync failed: %v; the clean-shutdown file exists: %v, want %v", bad, err == nil, !bad)
 		}
+	}
+}
+
+func TestNewParentsAreDurable(t *testing.T) {
+	mem := vfs.NewMem(nil)
+	defer sure(OpenDir(mem, "/a/b/c", DirOptions{Manual: true})).Close()
+	for seed := range uint64(10) {
+		must(t, errOf(mem.CrashClone(rand.New(rand.NewPCG(seed, 1))).Stat("/a/b/c/"+metaPropertiesFile)))
 	}
 }
