@@ -1,15 +1,12 @@
 package batch
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
 	"math"
-	"sync"
 
-	"github.com/klauspost/compress/gzip"
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -47,8 +44,8 @@ var (
 	errTorn     = errors.New("compressed records are incomplete")
 )
 
-// source decompresses records piece by piece. Its memory depends on the codec's window,
-// and never on a size that the input claims.
+// source decompresses records piece by piece. Its memory depends on the codec's window
+// or block. It never believes a size that the input is too short to reach.
 type source interface {
 	// next returns the next piece, or io.EOF after the last piece. A piece is valid until
 	// the next call. It may be empty.
@@ -100,44 +97,15 @@ func (b Batch) Expanded() iter.Seq2[[]byte, error] {
 	}
 }
 
-// gzipSource reads any number of gzip members, like Java's GZIPInputStream.
-type gzipSource struct {
-	in     bytes.Reader
-	z      gzip.Reader
-	opened bool
-	buf    [16 << 10]byte
-}
+// keepBuffer is the size of the largest buffer that a source takes back into its pool.
+const keepBuffer = 1 << 20
 
-var gzipSources = sync.Pool{New: func() any { return new(gzipSource) }}
-
-func newGzipSource(payload []byte) *gzipSource {
-	s := gzipSources.Get().(*gzipSource)
-	s.in.Reset(payload)
-	s.opened = false
-	return s
-}
-
-func (s *gzipSource) next() ([]byte, error) {
-	if !s.opened {
-		s.opened = true
-		if err := s.z.Reset(&s.in); err != nil {
-			return nil, torn(err)
-		}
+// sized returns n bytes of any content, in buf if they fit. A new buffer has room to spare, because the next batch may be a little larger.
+func sized(buf []byte, n int) []byte {
+	if n <= cap(buf) {
+		return buf[:n]
 	}
-	n, err := s.z.Read(s.buf[:])
-	if n > 0 {
-		// If Read also returned an error, Read returns it again in the next call.
-		return s.buf[:n], nil
-	}
-	if err == io.EOF {
-		return nil, io.EOF
-	}
-	return nil, torn(err)
-}
-
-func (s *gzipSource) release() {
-	s.in.Reset(nil)
-	gzipSources.Put(s)
+	return make([]byte, n, max(n, min(2*n, keepBuffer)))
 }
 
 // torn returns errTorn for an unexpected end of the input, and other errors unchanged.

@@ -26,13 +26,9 @@ const (
 	lz4FlagReserved = 3
 )
 
-const (
-	// lz4FirstTry is the size of the first output buffer, as a multiple of the size of the
-	// compressed block.
-	lz4FirstTry = 8
-	// lz4KeepBuffer is the size of the largest buffer that stays in the pool, in bytes.
-	lz4KeepBuffer = 1 << 20
-)
+// lz4FirstTry is the size of the first output buffer, as a multiple of the size of the
+// compressed block.
+const lz4FirstTry = 8
 
 var (
 	errLZ4Header   = errors.New("lz4: corrupt or unsupported frame header")
@@ -102,11 +98,13 @@ func (s *lz4Source) next() ([]byte, error) {
 // MiB, even for small blocks.
 func (s *lz4Source) expand(block []byte) ([]byte, error) {
 	limit := min(s.maxBlock, 255*len(block)+16)
-	for room := min(limit, max(cap(s.buf), lz4FirstTry*len(block))); ; room = limit {
-		if cap(s.buf) < room {
-			s.buf = make([]byte, room)
-		}
-		n, err := lz4.UncompressBlock(block, s.buf[:room])
+	first := lz4FirstTry * len(block)
+	if len(block) < keepBuffer {
+		first = min(first, keepBuffer) // a larger buffer would be allocated for each batch
+	}
+	for room := min(limit, max(cap(s.buf), first)); ; room = limit {
+		s.buf = sized(s.buf, room)
+		n, err := lz4.UncompressBlock(block, s.buf)
 		// The library returns the same error for a small buffer and for corrupt data. So an
 		// error is final only if the buffer had the largest possible size.
 		if err == nil || room == limit {
@@ -145,7 +143,7 @@ func (s *lz4Source) header() error {
 
 func (s *lz4Source) release() {
 	s.in = nil
-	if cap(s.buf) > lz4KeepBuffer {
+	if cap(s.buf) > keepBuffer {
 		s.buf = nil
 	}
 	lz4Sources.Put(s)

@@ -84,6 +84,36 @@ func (f *fields) parse(p []byte) error {
 	return checkHeaders(n, p)
 }
 
+// skim is the fast path of scanner.check. If p begins with a whole, valid record whose varints are short, it returns the number of its
+// bytes, including the length field. Otherwise it returns 0.
+func (f *fields) skim(p []byte) int {
+	size, at := shortVarint(p, 0)
+	end := at + size
+	timestamp, at := shortVarint(p, at+1)
+	offset, at := shortVarint(p, at)
+	key, at := shortVarint(p, at)
+	f.timestampDelta, f.offsetDelta, f.hasKey = int64(timestamp), int32(offset), key >= 0
+	value, at := shortVarint(p, at+max(key, 0))
+	headers, at := shortVarint(p, at+max(value, 0))
+	if at > end || end > len(p) || (headers != 0 || at != end) && checkHeaders(int32(headers), p[at:end]) != nil {
+		return 0
+	}
+	return end
+}
+
+// shortVarint decodes a zig-zag varint of at most 4 bytes at p[at:], and returns the position after it. If there is none, this position
+// is beyond the end of p, so all later calls fail too. It must stay small enough to be inlined.
+func shortVarint(p []byte, at int) (v, next int) {
+	for shift := uint(0); shift < 28 && uint(at) < uint(len(p)); shift += 7 {
+		b := int(p[at])
+		at++
+		if v |= b & 0x7f << shift; b < 0x80 {
+			return v>>1 ^ -(v & 1), at
+		}
+	}
+	return 0, len(p) + 1
+}
+
 // checkHeaders checks that p consists of exactly n headers.
 func checkHeaders(n int32, p []byte) error {
 	if n < 0 || int(n) > len(p) {
@@ -253,9 +283,13 @@ func (s *scanner) read(f *fields) error {
 }
 
 // check checks the next record and returns the same errors as the method `read`. It needs
-// less memory: if the record spans several pieces, it does not copy key, value and
-// headers into f.
+// less memory: it need not set key, value and headers in f, so it does not copy a record
+// that spans several pieces.
 func (s *scanner) check(f *fields) error {
+	if n := f.skim(s.unread); n > 0 && (s.src == nil || n <= s.record) {
+		s.unread = s.unread[n:]
+		return nil
+	}
 	n, err := s.size()
 	if err != nil {
 		return err

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/klauspost/compress/snappy"
+	"github.com/golang/snappy"
 )
 
 // xerialHeader begins the format of snappy-java, which Java clients write and every
@@ -59,80 +59,24 @@ func (s *snappySource) next() ([]byte, error) {
 	if s.framed {
 		s.in = s.in[4:]
 	}
-	size, ok := snappySize(block)
-	if !ok {
+	// The best element turns 3 bytes into 64. So a wrong size allocates no more than a valid block of this length can.
+	size, w := binary.Uvarint(block)
+	if w <= 0 || w > binary.MaxVarintLen32 || size > min(maxExpanded, uint64(len(block))*64/3) {
 		return nil, errSnappy
 	}
-	if cap(s.buf) < size {
-		s.buf = make([]byte, size)
+	s.buf = sized(s.buf, int(size))
+	// The fast decoder of klauspost/compress would accept a copy with offset 0, an extension of S2 that consumers cannot read.
+	content, err := snappy.Decode(s.buf, block)
+	if err != nil {
+		return nil, errSnappy
 	}
-	return snappy.Decode(s.buf[:cap(s.buf)], block)
+	return content, nil
 }
 
 func (s *snappySource) release() {
 	s.in = nil
-	if cap(s.buf) > 1<<20 {
+	if cap(s.buf) > keepBuffer {
 		s.buf = nil // too large for the pool; only raw blocks need it, because they can expand 21 times
 	}
 	snappySources.Put(s)
-}
-
-// snappySize returns the decompressed size of a raw block. It computes the size from the
-// block's elements, without decompressing them. ok is false if the size in the block's
-// header is not the computed size, so a wrong header causes no allocation. ok is also
-// false if the block has a copy element with offset 0. Such an element is an extension
-// of the S2 format: our decoder accepts it, but consumers cannot read it.
-func snappySize(block []byte) (size int, ok bool) {
-	claimed, w := binary.Uvarint(block)
-	if w <= 0 || claimed > maxExpanded {
-		return 0, false
-	}
-	p := block[w:]
-	for len(p) > 0 {
-		tag := p[0]
-		var n, offset, extra int
-		switch tag & 3 {
-		case 0: // literal: its length minus 1 is in the tag or in the next 1 to 4 bytes
-			n = int(tag >> 2)
-			if extra = max(n-59, 0); len(p) <= extra {
-				return 0, false
-			}
-			if extra > 0 {
-				n = 0
-				for i := extra; i > 0; i-- {
-					n = n<<8 | int(p[i])
-				}
-			}
-			n++
-			if len(p)-1-extra < n {
-				return 0, false
-			}
-			p = p[1+extra+n:]
-			size += n
-			continue
-		case 1:
-			extra = 1
-		case 2:
-			extra = 2
-		case 3:
-			extra = 4
-		}
-		if len(p) <= extra {
-			return 0, false
-		}
-		switch extra {
-		case 1:
-			n, offset = 4+int(tag>>2&7), int(tag>>5)<<8|int(p[1])
-		case 2:
-			n, offset = 1+int(tag>>2), int(binary.LittleEndian.Uint16(p[1:]))
-		case 4:
-			n, offset = 1+int(tag>>2), int(binary.LittleEndian.Uint32(p[1:]))
-		}
-		if offset == 0 || offset > size {
-			return 0, false
-		}
-		p = p[1+extra:]
-		size += n
-	}
-	return size, uint64(size) == claimed
 }
