@@ -30,6 +30,7 @@ const largeBytes = 64 << 20
 type buffers struct {
 	classes [3]sync.Pool
 	large   atomic.Int64 // bytes of the buffers above baseBuffer that are in use
+	mapped  mappings     // for frames above keepBuffer
 }
 
 // crowded reports whether the buffers above baseBuffer have reached the limit largeBytes.
@@ -125,7 +126,7 @@ func (b *inbuf) ownBuffer(size int) (err error) {
 	var buf []byte
 	if size <= keepBuffer {
 		buf = b.pool.get(size)[:size]
-	} else if buf, err = mapMemory(size); err != nil {
+	} else if buf, err = b.pool.mapped.get(size); err != nil {
 		return fmt.Errorf("memory for a request of %d bytes: %w", size, err)
 	}
 	b.take(buf, copy(buf, b.unread()))
@@ -167,7 +168,7 @@ func (b *inbuf) drop() {
 func (b *inbuf) take(buf []byte, n int) {
 	switch {
 	case cap(b.buf) > keepBuffer:
-		unmapMemory(b.buf)
+		b.pool.mapped.put(b.buf)
 	case b.buf != nil:
 		b.pool.put(b.buf)
 	}

@@ -409,5 +409,6 @@ func (s *Server) Stop(grace time.Duration) {
 	})
 	defer cut.Stop()
 	s.working.Wait()
+	s.pool.mapped.free()
 	s.repeats.report()
 }

@@ -1,0 +1,39 @@
+package server
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"blumfeld/integration/wait"
+)
+
+func TestSpareMappings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var m mappings
+		defer m.free()
+		get := func(why string, size int, wantUsed bool) []byte {
+			t.Helper()
+			p, err := m.get(size)
+			if err != nil || len(p) != size {
+				t.Fatalf("%s: %d bytes, want %d; error: %v", why, len(p), size, err)
+			}
+			if used := p[0] != 0; used != wantUsed {
+				t.Errorf("%s: the buffer was used before: %v, want %v", why, used, wantUsed)
+			}
+			p[0] = 1
+			return p
+		}
+		for range 2 {
+			m.put(get("the first frame, or one after a pause", hugePage+1, false))
+			m.put(get("a smaller frame", hugePage, false))
+			m.put(get("a larger frame", 2*hugePage+1, false))
+			held := get("a similar frame", 2*hugePage, true)
+			m.put(get("a frame beside it", 2*hugePage, false))
+			m.put(held)
+			for range 2 {
+				m.put(get("a frame beyond the limit", spareBytes, false))
+			}
+			wait.Pass(2 * spareTime)
+		}
+	})
+}
