@@ -40,8 +40,12 @@ func produceRecords(ctx context.Context, cl *kgo.Client, n int, period time.Dura
 	return sent, err
 }
 
-func produceWithDefaults(ctx context.Context, l load, b *broker) (list []measured, err error) {
-	topic, err := newTopic(ctx, b.addr, clusterPartitions)
+func produceWithDefaults(ctx context.Context, l load, b *broker) ([]measured, error) {
+	return produceToPartitions(ctx, l, b, clusterPartitions)
+}
+
+func produceToPartitions(ctx context.Context, l load, b *broker, partitions int32) (list []measured, err error) {
+	topic, err := newTopic(ctx, b.addr, partitions)
 	if err != nil {
 		return nil, err
 	}

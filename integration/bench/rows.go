@@ -40,6 +40,8 @@ type row struct {
 	together bool
 	// cluster: the row runs on clusters of three brokers.
 	cluster bool
+	// distant: the brokers of these clusters are far from each other.
+	distant bool
 	// secure: the row runs on brokers with TLS, SASL and an authorizer.
 	secure bool
 	// own: the row has no Kafka side. It gets only the program and a directory, and starts its own brokers.
@@ -70,7 +72,7 @@ func rows() []row {
 		[]row{memoryRow("produce", "the produce rows")},
 		fetchRows(), latencyRows(), clientRows(), toolRows(), connectionRows(), groupRows(), consumerRows(), shareRows(), transactionRows(), topicRows(), []row{commandRow(), searchRow()},
 		[]row{memoryRow("memory", "all rows")},
-		secureRows(), []row{connectionMemoryRow()}, joinRows(), registryRows(), clusterRows(),
+		secureRows(), []row{connectionMemoryRow()}, joinRows(), registryRows(), clusterRows(), []row{distantRow()},
 	)
 }
 

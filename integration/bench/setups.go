@@ -10,7 +10,7 @@ import (
 // setup is one of the set-ups that the bench measures: single brokers, secure ones, none, or clusters. The brokers of one set-up do not run while the
 // rows of another set-up are measured.
 type setup struct {
-	cluster, secure, own bool
+	cluster, secure, own, distant bool
 	// ours and others return brokers that do not run yet.
 	ours   func(binary, work string, args ...string) (*broker, error)
 	others func(ctx context.Context, work, launcher string) ([]*broker, error)
@@ -22,12 +22,13 @@ var setups = []setup{
 	{secure: true, ours: secureNode, others: secureKafka},
 	{own: true, ours: onlyProgram},
 	{cluster: true, ours: blumfeldCluster, others: kafkaCluster},
+	{cluster: true, distant: true, ours: distantBlumfeld, others: distantKafka},
 }
 
 // rows returns the rows that run in this set-up.
 func (s setup) rows(all []row) (list []row) {
 	for _, r := range all {
-		if r.cluster == s.cluster && r.secure == s.secure && r.own == s.own {
+		if r.cluster == s.cluster && r.secure == s.secure && r.own == s.own && r.distant == s.distant {
 			list = append(list, r)
 		}
 	}
