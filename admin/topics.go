@@ -102,12 +102,14 @@ func (c *Client) DeleteRecords(ctx context.Context, t *Topic, before map[int32]i
 			left--
 		case errors.Is(p.Err, kerr.PolicyViolation):
 			return ErrCompacted
+		case errors.Is(p.Err, kerr.RequestTimedOut):
+			c.addGap(errorf(p.Err, "partition %d: not all replicas have confirmed the deletion in time, so a failover can still undo it", p.Partition))
 		default:
 			c.addGap(errorf(p.Err, "partition %d: %v", p.Partition, p.Err))
 		}
 	}
 	if left > 0 {
-		return errorf(nil, "the broker did not delete the records of %s", somePartitions(left))
+		return errorf(nil, "the broker did not confirm the deletion for %s", somePartitions(left))
 	}
 	return nil
 }

@@ -145,6 +145,7 @@ func (n *node) newPartitions(live *settings.Live) *partitions {
 
 func (p *partitions) configure(v config.Values) {
 	p.cleaners.Configure(settings.Cleaner(v))
+	p.replication.SetFetchers(config.NumReplicaFetchers.Of(v))
 	p.leaderQuota.SetRate(config.LeaderReplicationThrottledRate.Of(v))
 	p.balanceQuota.SetRate(config.BalanceRate.Of(v))
 	p.pace.SetBalanceRate(config.BalanceRate.Of(v))
@@ -178,6 +179,8 @@ func (n *node) keepHouse(set *replica.Set) {
 		Producers:  config.Millis(config.ProducerIDExpirationCheckIntervalMs.Of(v)),
 		Now:        n.Now,
 		Logger:     n.Logger,
+
+		FirstRetention: settings.FirstRetention(v),
 	}).Stop)
 	n.parts.push(background.Go(func(ctx context.Context) { n.dirs.Stamp(ctx, n.controller) }))
 	if v.TokenRules().Secret != "" {

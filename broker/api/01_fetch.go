@@ -224,7 +224,7 @@ func (o *fetchOp) readOnce() (ready bool) {
 		if f.err != nil {
 			o.failed++
 		}
-		if f.err != nil || f.result.Diverging != nil || f.preferred >= 0 || o.bringsHighWatermark(w, f) {
+		if f.err != nil || f.result.Diverging != nil || f.preferred >= 0 || o.bringsHighWatermark(w, f) || o.bringsLogStart(w, f) {
 			ready = true
 		}
 		o.bytes += f.result.Slice.Len()
@@ -245,6 +245,11 @@ func (o *fetchOp) retryIn(m meter, wait time.Duration) {
 // read from this follower see only the records below its high watermark.
 func (o *fetchOp) bringsHighWatermark(w *fetchPartition, f *fetched) bool {
 	return o.follower.id >= 0 && w.cached != nil && f.result.Offsets.HighWatermark > w.cached.highWatermark && selectsRack(o.d.Config)
+}
+
+// bringsLogStart reports whether a follower must get a new log start immediately. A DeleteRecords waits for it.
+func (o *fetchOp) bringsLogStart(w *fetchPartition, f *fetched) bool {
+	return o.follower.id >= 0 && w.cached != nil && f.result.Offsets.LogStart > max(w.cached.logStart, w.logStart, 0)
 }
 
 // params returns the parameters for reading a partition.

@@ -2,10 +2,12 @@ package api
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"blumfeld/broker/replica"
 	"blumfeld/controller/metadata"
 	"blumfeld/security/acl"
 )
@@ -14,9 +16,8 @@ import (
 // response, no client can read the records below the offset. The broker deletes files
 // later, when a whole segment is below the offset.
 //
-// Deviation: Kafka waits until all live replicas have deleted the records, or until the
-// timeout has passed. This broker does not wait for followers. It returns the leader's log
-// start offset as the low watermark, and the timeout has no effect.
+// Deviation: Kafka waits until all live replicas have the new log start in memory. This broker waits until all replicas that can become
+// leader have it on disk. The low watermark is the leader's log start.
 
 // highWatermarkOffset in a request stands for the high watermark.
 const highWatermarkOffset = -1
@@ -36,6 +37,7 @@ func deleteRecords(_ context.Context, d *Deps, r *Request) Reply {
 			offsets[key{t.Topic, p.Partition}] = p.Offset
 		}
 	}
+	var waits []newStart
 	at := make(map[string]int, len(in.Topics))
 	for _, t := range in.Topics {
 		denied := r.Check(acl.Delete, acl.Topic(t.Topic))
@@ -56,29 +58,67 @@ func deleteRecords(_ context.Context, d *Deps, r *Request) Reply {
 			}
 			o := kmsg.NewDeleteRecordsResponseTopicPartition()
 			o.Partition = p.Partition
-			low, err := int64(-1), denied
+			done, err := newStart{low: -1}, denied
 			if err == nil {
-				low, err = deleteBelow(d, t.Topic, p.Partition, offset)
+				done, err = deleteBelow(d, t.Topic, p.Partition, offset)
 			}
-			o.LowWatermark, o.ErrorCode = low, code(err)
+			if err == nil {
+				done.topicAt, done.partitionAt = i, len(out.Topics[i].Partitions)
+				waits = append(waits, done)
+			}
+			o.LowWatermark, o.ErrorCode = done.low, code(err)
 			out.Topics[i].Partitions = append(out.Topics[i].Partitions, o)
 		}
 	}
-	return answer(out)
+	if len(waits) == 0 {
+		return answer(out)
+	}
+	deadline := r.Received.Add(time.Duration(in.TimeoutMillis) * time.Millisecond)
+	return Reply{Wait: func(ctx context.Context) Reply {
+		ctx, cancel := context.WithDeadline(ctx, deadline)
+		defer cancel()
+		awaitDeleted(ctx, waits, out)
+		return answer(out)
+	}}
 }
 
-// deleteBelow deletes the records of a partition below the given offset. It returns the
-// new low watermark.
-func deleteBelow(d *Deps, topic string, partition int32, offset int64) (low int64, err error) {
+// newStart is a partition whose leader has moved the log start in memory.
+type newStart struct {
+	partition            *replica.Partition
+	leaderEpoch          int32
+	low                  int64
+	topicAt, partitionAt int // in the response
+}
+
+// awaitDeleted waits until no crash and no failover can undo the deletions. The end of ctx does not interrupt this broker's fsync.
+func awaitDeleted(ctx context.Context, waits []newStart, out *kmsg.DeleteRecordsResponse) {
+	partitions := make([]*replica.Partition, len(waits))
+	for i, w := range waits {
+		partitions[i] = w.partition
+	}
+	for i, err := range replica.SaveStarts(partitions...) {
+		w := waits[i]
+		if err == nil {
+			err = w.partition.AwaitStart(ctx, w.leaderEpoch, w.low)
+		}
+		if o := &out.Topics[w.topicAt].Partitions[w.partitionAt]; err != nil {
+			o.LowWatermark, o.ErrorCode = -1, code(err)
+		}
+	}
+}
+
+// deleteBelow deletes the records of a partition below the given offset.
+func deleteBelow(d *Deps, topic string, partition int32, offset int64) (newStart, error) {
 	p, err := d.Partitions.Get(topic, partition)
 	if err != nil {
-		return -1, err
+		return newStart{low: -1}, err
 	}
 	if metadata.IsInternalTopic(topic) {
-		return -1, kerr.InvalidTopicException
+		return newStart{low: -1}, kerr.InvalidTopicException
 	}
-	low = -1
-	err = asLeader(p, -1, func(int32) (err error) {
+	done := newStart{partition: p}
+	err = asLeader(p, -1, func(leaderEpoch int32) (err error) {
+		done.leaderEpoch = leaderEpoch
 		log := p.Log()
 		if !log.Config().Delete {
 			return kerr.PolicyViolation
@@ -89,11 +129,11 @@ func deleteBelow(d *Deps, topic string, partition int32, offset int64) (low int6
 		if offset < 0 || offset > log.Offsets().HighWatermark {
 			return kerr.OffsetOutOfRange
 		}
-		low, err = p.DeleteRecordsBefore(offset)
+		done.low, err = p.DeleteRecordsBefore(offset)
 		return err
 	})
 	if err != nil {
-		return -1, err
+		return newStart{low: -1}, err
 	}
-	return low, nil
+	return done, nil
 }

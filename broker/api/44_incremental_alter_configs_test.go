@@ -202,7 +202,8 @@ func TestAlterConfigsWithoutEffect(t *testing.T) {
 		{"4: log.retention.mss = 5000", []string{unknown + ` (did you mean log.retention.ms?)" key=log.retention.mss resource=broker name=""`}},
 		{"4: a.plugin.of.our.own = 5000", []string{unknown + `" key=a.plugin.of.our.own resource=broker name=""`}},
 		{"4:1 listener.name.plaintext.ssl.keystore.location = /x", []string{none + "key=listener.name.plaintext.ssl.keystore.location resource=broker name=1"}},
-		{"4: num.replica.fetchers = 2", []string{none + `key=num.replica.fetchers resource=broker name=""`}},
+		{"4: num.replica.fetchers = 2", nil},
+		{"4: background.threads = 11", []string{none + `key=background.threads resource=broker name=""`}},
 		{"32:g streams.num.warmup.replicas = 3", []string{none + "key=streams.num.warmup.replicas resource=group name=g"}},
 		{"16:m interval.ms = 1000", []string{none + "key=interval.ms resource=client-metrics name=m"}},
 	} {

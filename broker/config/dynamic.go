@@ -126,10 +126,10 @@ func (v Values) checkReconfiguration(next Values) error {
 }
 
 // checkThreads returns an error message if a thread pool becomes more than twice
-// as large, or less than half as large. This broker has no such pools, but it
+// as large, or less than half as large. This broker lacks most of these pools, but it
 // refuses the same changes as Kafka.
 func (v Values) checkThreads(next Values) string {
-	for _, key := range []BrokerKey[int]{numIOThreads, numNetworkThreads, numReplicaFetchers,
+	for _, key := range []BrokerKey[int]{numIOThreads, numNetworkThreads, NumReplicaFetchers,
 		NumRecoveryThreadsPerDataDir, backgroundThreads,
 		remoteLogReaderThreads, remoteLogManagerCopierThreadPoolSize,
 		remoteLogManagerExpirationThreadPoolSize, remoteLogManagerFollowerThreadPoolSize} {

@@ -37,8 +37,8 @@ var (
 		"The size of a metadata log file, in bytes. For tests.", internal, noEffect)
 	_ = brokerKey[int]("internal.metadata.max.batch.size.in.bytes", "8388608", Rule{}, Low, ReadOnly,
 		"The largest batch of metadata records, in bytes. For tests.", internal, noEffect)
-	_ = brokerKey[int64]("log.initial.task.delay.ms", "30000", atLeast(0), Low, ReadOnly,
-		"The time between the start of the broker and the first background tasks of its logs, in milliseconds. For tests.", internal, noEffect)
+	LogInitialTaskDelayMs = brokerKey[int64]("log.initial.task.delay.ms", "30000", atLeast(0), Low, ReadOnly,
+		"The time between the start of the broker and the first run of retention, in milliseconds. Unless this is set, it is at most log.retention.check.interval.ms.", internal)
 	ProducerIDExpirationCheckIntervalMs = brokerKey[int]("producer.id.expiration.check.interval.ms", "600000", atLeast(1), Low, ReadOnly,
 		"How often the broker looks for expired producers, in milliseconds.", internal)
 	_ = brokerKey[int64]("remote.log.index.file.cache.ttl.ms", "900000", atLeast(-1), Low, ReadOnly,

@@ -8,12 +8,12 @@ var (
 		"The number of in-sync replicas, including the leader, that a write with acks=all needs.")
 	UncleanLeaderElectionEnable = brokerKey[bool]("unclean.leader.election.enable", "false", Rule{}, High, ClusterWide,
 		"Whether a replica that is not in sync can become leader if no in-sync replica is available. Records can be lost.")
-	numReplicaFetchers = brokerKey[int]("num.replica.fetchers", "1", atLeast(1), High, ClusterWide,
-		"The number of threads that fetch records from each source broker. The partitions are spread over these threads.", noEffect)
+	NumReplicaFetchers = brokerKey[int]("num.replica.fetchers", "1", atLeast(1), High, ClusterWide,
+		"The number of connections on which a broker fetches records from each leader. The partitions are spread over them.")
 	_ = brokerKey[int]("num.replica.alter.log.dirs.threads", null, Rule{}, High, ReadOnly,
 		"The number of threads that move replicas between log directories. If unset, there is one per directory.", noEffect)
 	ReplicaFetchMaxBytes = brokerKey[int]("replica.fetch.max.bytes", "1048576", atLeast(0), Medium, ReadOnly,
-		"The maximum number of bytes of one partition that a follower requests in a fetch. If the first batch is larger, the leader still sends it.")
+		"The maximum number of bytes of one partition that a follower requests in a fetch. A larger first batch is still sent. If unset, a follower that is behind a distant leader asks for more.")
 	ReplicaFetchMinBytes = brokerKey[int]("replica.fetch.min.bytes", "1", Rule{}, High, ReadOnly,
 		"The minimum number of bytes that a follower's fetch waits for.")
 	ReplicaFetchResponseMaxBytes = brokerKey[int]("replica.fetch.response.max.bytes", "10485760", atLeast(0), Medium, ReadOnly,

@@ -4,8 +4,8 @@
 //
 // # Types
 //
-// [Manager] follows the metadata. It runs one fetcher for each leader broker. [Sources] knows which partition has to be fetched from
-// which leader.
+// [Manager] follows the metadata. It runs up to num.replica.fetchers fetchers for each leader broker. [Sources] knows which partition
+// has to be fetched from which leader.
 //
 // A fetcher is a goroutine with a connection of its own, because a Fetch can wait at the leader for new records. It sends one
 // Fetch at a time. The request covers all partitions of the fetcher, but it lists only the partitions that are new or whose fetch
@@ -22,5 +22,5 @@
 //
 // Each fetch of a partition carries the leader epoch in which the replica follows. The replica gets this epoch back with the
 // answer. If the replica's role has changed since the fetch, the replica refuses the answer. So a late answer of an earlier
-// leader does no harm, and a partition can move to another fetcher at any time.
+// leader does no harm, and a partition can move to another leader's fetcher at any time.
 package fetcher

@@ -1,6 +1,7 @@
 package fetcher
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/peer"
+	"blumfeld/broker/replica"
 	"blumfeld/internal/backoff"
 )
 
@@ -37,7 +39,7 @@ type Leader interface {
 	Close()
 }
 
-// fetcher fetches all partitions that one broker leads. The goroutine of the method `run` owns the session.
+// fetcher fetches the partitions of one lane. The goroutine of the method `run` owns the session.
 type fetcher struct {
 	Options
 	leaderID int32
@@ -45,6 +47,8 @@ type fetcher struct {
 	session  *Session
 	cancel   context.CancelFunc
 	asked    atomic.Int64 // when the first request after the last answer began, in ms since 1970; 0: there is none
+	saving   atomic.Bool  // a goroutine saves log starts
+	saver    sync.WaitGroup
 
 	mu        sync.Mutex
 	changes   Changes            // since the last request was built; a nil element removes its partition
@@ -115,6 +119,7 @@ func (f *fetcher) sinceAdded() time.Duration {
 
 // run is the goroutine of the fetcher.
 func (f *fetcher) run(ctx context.Context) {
+	defer f.saver.Wait()
 	defer f.leader.Close()
 	pauses := backoff.Backoff{Min: min(minPause, f.Limits.MaxPause), Max: f.Limits.MaxPause}
 	cancelled := false // a change has cancelled a request, and no later request has succeeded yet
@@ -123,6 +128,7 @@ func (f *fetcher) run(ctx context.Context) {
 		bursting = bursting && f.sinceAdded() < burst
 		request, done := f.applyChanges(ctx, !cancelled && !bursting)
 		req, resume := f.session.Request(time.Now(), f.BrokerEpoch())
+		f.saveStarts(ctx)
 		if req == nil {
 			f.sleep(ctx, resume)
 			done()
@@ -159,6 +165,21 @@ func (f *fetcher) run(ctx context.Context) {
 			f.sleep(ctx, time.Now().Add(pause))
 		}
 	}
+}
+
+// saveStarts saves new log starts in the background, so that no records wait for the disk.
+func (f *fetcher) saveStarts(ctx context.Context) {
+	unsaved := f.session.Unsaved()
+	if len(unsaved) == 0 || f.saving.Swap(true) {
+		return
+	}
+	f.saver.Go(func() {
+		defer f.saving.Store(false)
+		if err := cmp.Or(replica.SaveStarts(unsaved...)...); err != nil {
+			f.Logger.Debug("cannot save the start of a log yet", "err", err) // the directory reports a full or failed disk
+			backoff.Sleep(ctx, f.Limits.MaxPause)
+		}
+	})
 }
 
 // fetch sends one request and passes the answer to the replicas.

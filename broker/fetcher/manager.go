@@ -28,21 +28,25 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Manager fetches all partitions that this broker follows. It runs one fetcher for each leader broker.
+// Manager fetches all partitions that this broker follows. It runs up to num.replica.fetchers fetchers for each leader broker.
 type Manager struct {
-	opts    Options
-	ctx     context.Context
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	opts   Options
+	ctx    context.Context
+	cancel context.CancelFunc
 
 	mu       sync.Mutex // one Apply or Close at a time
 	sources  *Sources
-	fetchers map[int32]*fetcher
+	fetchers map[lane]*fetcher
+	// running has the fetchers since the last change of their number. `former` is closed when all earlier ones have ended.
+	running *sync.WaitGroup
+	former  chan struct{}
 }
 
 // NewManager returns a Manager that fetches nothing until Apply is called.
 func NewManager(o Options) *Manager {
-	m := &Manager{opts: o, sources: NewSources(o.NodeID, o.Open), fetchers: make(map[int32]*fetcher)}
+	m := &Manager{opts: o, sources: NewSources(o.NodeID, o.Open), fetchers: make(map[lane]*fetcher)}
+	m.running, m.former = new(sync.WaitGroup), make(chan struct{})
+	close(m.former)
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	return m
 }
@@ -63,28 +67,57 @@ func (m *Manager) Apply(image *metadata.Image) {
 	if m.ctx.Err() != nil {
 		return
 	}
-	for leader, c := range m.sources.Apply(image) {
-		m.update(leader, c)
+	for l, c := range m.sources.apply(image) {
+		m.update(l, c)
 	}
 }
 
-// update passes changes to the fetcher of a leader. It starts the fetcher when the leader gets its first partition. It ends the
-// fetcher when no partition of the leader is left.
-func (m *Manager) update(leader int32, changes Changes) {
-	f := m.fetchers[leader]
-	if !m.sources.Has(leader) {
+// setLanes replaces all fetchers if their number for each leader changes.
+func (m *Manager) setLanes(n int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.ctx.Err() != nil || n == m.sources.lanes {
+		return
+	}
+	for _, f := range m.fetchers {
+		f.cancel()
+	}
+	clear(m.fetchers)
+	image, old, ended := m.sources.last, m.running, make(chan struct{})
+	m.sources, m.running, m.former = NewSources(m.opts.NodeID, m.opts.Open), new(sync.WaitGroup), ended
+	m.sources.lanes = n
+	m.running.Go(func() {
+		old.Wait()
+		close(ended)
+	})
+	if image != nil {
+		for l, c := range m.sources.apply(image) {
+			m.update(l, c)
+		}
+	}
+}
+
+// update passes changes to the fetcher of a lane. It starts the fetcher when the lane gets its first partition. It ends the
+// fetcher when no partition is left.
+func (m *Manager) update(l lane, changes Changes) {
+	f := m.fetchers[l]
+	if m.sources.count[l] == 0 {
 		if f != nil {
-			delete(m.fetchers, leader)
+			delete(m.fetchers, l)
 			f.cancel()
 		}
 		return
 	}
 	if f == nil {
-		f = newFetcher(m.opts, leader, m.opts.Connect(leader))
+		f = newFetcher(m.opts, l.leader, m.opts.Connect(l.leader))
 		ctx, cancel := context.WithCancel(m.ctx)
 		f.cancel = cancel
-		m.fetchers[leader] = f
-		m.running.Go(func() { f.run(ctx) })
+		m.fetchers[l] = f
+		former := m.former
+		m.running.Go(func() {
+			<-former // within one leader epoch, a replica cannot recognize a late answer to its former fetcher
+			f.run(ctx)
+		})
 	}
 	f.update(changes)
 }

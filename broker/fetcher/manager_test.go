@@ -308,7 +308,7 @@ func TestLeavingBrokerFetchesOnlyInSync(t *testing.T) {
 		c.apply("a", led(2, 0))
 		c.apply("b", behind)
 		register(metadata.Broker{ID: self, Leaving: true})
-		if c.manager.fetchers[2] == nil || c.manager.fetchers[3] != nil {
+		if c.manager.fetchers[lane{leader: 2}] == nil || c.manager.fetchers[lane{leader: 3}] != nil {
 			t.Errorf("a leaving broker has the fetchers %v, want only one for broker 2", c.manager.fetchers)
 		}
 		register(metadata.Broker{ID: self})

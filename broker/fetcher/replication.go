@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"blumfeld/broker/replica"
@@ -23,6 +24,8 @@ const (
 type Replication struct {
 	options   Options
 	proposals ProposerOptions
+
+	lanes atomic.Int32
 
 	mu       sync.Mutex // guards the start; before the start, the fields below are nil
 	fetchers *Manager
@@ -65,8 +68,12 @@ func (r *Replication) Apply(image *metadata.Image) {
 		}
 		r.fetchers, r.proposer = NewManager(r.options), StartProposer(r.proposals)
 	}
+	r.fetchers.setLanes(max(int(r.lanes.Load()), 1))
 	r.fetchers.Apply(image)
 }
+
+// SetFetchers sets num.replica.fetchers for the next Apply.
+func (r *Replication) SetFetchers(n int) { r.lanes.Store(int32(n)) }
 
 // Close ends the copying and the proposals.
 func (r *Replication) Close() {

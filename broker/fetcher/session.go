@@ -33,6 +33,10 @@ const maxQuotaWait = time.Second
 // deleted records (KIP-392), or take the replica back into the ISR.
 const logStartInterval = 5 * time.Second
 
+// minSaveWait is the shortest wait of a request while log starts are being saved. The next request reports them, and a DeleteRecords waits
+// for this report. The wait grows with the time that the disk takes.
+const minSaveWait = 5 * time.Millisecond
+
 // Limits are the limits of a Fetch request. The comments name the broker properties.
 type Limits struct {
 	PartitionMaxBytes int32         // replica.fetch.max.bytes
@@ -40,6 +44,7 @@ type Limits struct {
 	MinBytes          int32         // replica.fetch.min.bytes
 	MaxWait           time.Duration // replica.fetch.wait.max.ms
 	MaxPause          time.Duration // replica.fetch.backoff.ms
+	Grow              bool          // a partition that is behind may exceed PartitionMaxBytes; see size.go
 }
 
 // Session is the follower's side of a fetch session with one leader (KIP-227). It builds the requests, and passes the answers
@@ -61,6 +66,10 @@ type Session struct {
 	// partition. The replica may have refused the high watermark and the log start of the last answer. The leader repeats these
 	// offsets only for a partition that is new in its session.
 	paused map[partitionKey]*partition
+	// unsaved has the partitions whose log start was not on disk at the last request. unsavedSince is the last change of their number.
+	unsaved      []*replica.Partition
+	unsavedSince time.Time
+	sizer        sizer
 
 	id    int32 // 0: the leader has no session for this broker
 	epoch int32 // 0: the next request is full
@@ -74,6 +83,7 @@ type partition struct {
 	replica Replica // nil until `open` has succeeded
 	resume  time.Time
 	pauses  backoff.Backoff
+	grown   int32 // bytes to ask for, if they are more than Limits.PartitionMaxBytes
 }
 
 // assignment says that a partition is to be fetched from this leader.
@@ -81,6 +91,7 @@ type assignment struct {
 	name      string // for log messages
 	open      func() (Replica, error)
 	throttled bool // the quota applies
+	metered   bool // this quota or the leader's applies, so a large answer would be a burst
 }
 
 // NewSession returns a session without partitions.
@@ -149,6 +160,11 @@ func (s *Session) Request(now time.Time, brokerEpoch int64) (*kmsg.FetchRequest,
 			s.due[k] = struct{}{}
 		}
 	}
+	wereUnsaved := len(s.unsaved)
+	for _, r := range s.unsaved {
+		s.due[partitionKey{r.TopicID(), r.ID()}] = struct{}{}
+	}
+	s.unsaved = nil
 	req := kmsg.NewPtrFetchRequest()
 	topics, forgotten := make(map[[16]byte]int), make(map[[16]byte]int)
 	for k := range s.due {
@@ -163,7 +179,7 @@ func (s *Session) Request(now time.Time, brokerEpoch int64) (*kmsg.FetchRequest,
 				req.Topics = append(req.Topics, kmsg.FetchRequestTopic{TopicID: k.topic})
 			}
 			t := &req.Topics[i]
-			t.Partitions = append(t.Partitions, s.describe(k.partition, next))
+			t.Partitions = append(t.Partitions, s.describe(k, next))
 			s.known[k] = next
 		case !follows && has:
 			i, ok := forgotten[k.topic]
@@ -197,6 +213,13 @@ func (s *Session) Request(now time.Time, brokerEpoch int64) (*kmsg.FetchRequest,
 	if !resume.IsZero() {
 		wait = max(0, min(wait, resume.Sub(now)))
 	}
+	if len(s.unsaved) != wereUnsaved {
+		s.unsavedSince = now
+	}
+	if len(s.unsaved) > 0 {
+		wait = min(wait, max(minSaveWait, now.Sub(s.unsavedSince)))
+	}
+	s.sizer.asked = now
 	req.Version = highestFetch
 	req.ReplicaState.ID, req.ReplicaState.Epoch = s.nodeID, brokerEpoch
 	req.MaxWaitMillis = int32((wait + time.Millisecond - 1) / time.Millisecond)
@@ -204,6 +227,10 @@ func (s *Session) Request(now time.Time, brokerEpoch int64) (*kmsg.FetchRequest,
 	req.SessionID, req.SessionEpoch = s.id, s.epoch
 	return req, resume
 }
+
+// Unsaved returns the replicas for which the last request has an old log start, because the new one is not on disk. The caller passes them
+// to [replica.SaveStarts], and goes on fetching meanwhile.
+func (s *Session) Unsaved() []*replica.Partition { return s.unsaved }
 
 // logsChanged reports whether a log may have got a new start or has failed since the last call.
 func (s *Session) logsChanged() bool {
@@ -242,12 +269,20 @@ func (s *Session) next(k partitionKey, now time.Time) (next Position, ok bool) {
 		p.replica = nil
 		s.pause(k, p, now)
 	}
+	if r, onDisk := p.replica.(*replica.Partition); onDisk {
+		if saved := r.SavedStart(); saved < next.LogStart {
+			next.LogStart, s.unsaved = saved, append(s.unsaved, r)
+		}
+	}
 	return next, ok
 }
 
-func (s *Session) describe(partition int32, next Position) kmsg.FetchRequestTopicPartition {
+func (s *Session) describe(k partitionKey, next Position) kmsg.FetchRequestTopicPartition {
 	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.PartitionMaxBytes = partition, s.limits.PartitionMaxBytes
+	p.Partition, p.PartitionMaxBytes = k.partition, s.limits.PartitionMaxBytes
+	if own := s.partitions[k]; s.limits.Grow && !own.metered {
+		p.PartitionMaxBytes = max(p.PartitionMaxBytes, own.grown)
+	}
 	p.FetchOffset, p.LogStartOffset = next.Offset, next.LogStart
 	p.CurrentLeaderEpoch, p.LastFetchedEpoch = next.LeaderEpoch, next.LastEpoch
 	return p
@@ -279,6 +314,13 @@ func (s *Session) Receive(now time.Time, answer *kmsg.FetchResponse) (failures [
 		s.Reset()
 		return nil, err
 	}
+	bytes := 0
+	for _, t := range answer.Topics {
+		for i := range t.Partitions {
+			bytes += len(t.Partitions[i].RecordBatches)
+		}
+	}
+	growth := s.sizer.growth(now, bytes, s.limits.MaxBytes)
 	for i := range answer.Topics {
 		t := &answer.Topics[i]
 		for j := range t.Partitions {
@@ -292,6 +334,9 @@ func (s *Session) Receive(now time.Time, answer *kmsg.FetchResponse) (failures [
 			s.due[k] = struct{}{}
 			if p.throttled {
 				s.quota.Add(now, len(t.Partitions[j].RecordBatches))
+			}
+			if got := len(t.Partitions[j].RecordBatches); got > 0 {
+				p.grown = int32(growth * float64(got))
 			}
 			err := p.take(asked.LeaderEpoch, &t.Partitions[j])
 			if err == nil {

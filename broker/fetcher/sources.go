@@ -1,6 +1,7 @@
 package fetcher
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 
@@ -14,7 +15,18 @@ type Sources struct {
 	nodeID int32
 	open   func(t *metadata.Topic, partition int32) (Replica, error)
 	last   *metadata.Image
-	count  map[int32]int // the number of partitions of each leader
+	lanes  int          // for each leader; only a Manager has more than one
+	count  map[lane]int // the number of partitions
+}
+
+// lane is the share of one fetcher in the partitions of a leader.
+type lane struct{ leader, number int32 }
+
+// laneOf multiplies by the golden ratio. A remainder would not do: of three brokers each leads every third partition, and all these would
+// have the same of three lanes.
+func (s *Sources) laneOf(leader int32, k partitionKey) lane {
+	at := binary.BigEndian.Uint32(k.topic[:]) + uint32(k.partition)*0x9e3779b9
+	return lane{leader, int32(uint64(at) * uint64(s.lanes) >> 32)}
 }
 
 // Changes says which partitions are added, changed or removed, for the [Session] with one leader.
@@ -23,21 +35,32 @@ type Changes map[partitionKey]*assignment // nil: remove the partition
 // NewSources returns the Sources of a broker that fetches nothing yet. The function `open` returns the follower of a partition on
 // this broker.
 func NewSources(nodeID int32, open func(t *metadata.Topic, partition int32) (Replica, error)) *Sources {
-	return &Sources{nodeID: nodeID, open: open, count: make(map[int32]int)}
+	return &Sources{nodeID: nodeID, open: open, lanes: 1, count: make(map[lane]int)}
 }
 
 // Apply returns the changes for each leader since the last image. It ignores an image that is not newer than the last one.
 func (s *Sources) Apply(image *metadata.Image) map[int32]Changes {
+	changes := make(map[int32]Changes)
+	for l, c := range s.apply(image) {
+		changes[l.leader] = c
+	}
+	return changes
+}
+
+func (s *Sources) apply(image *metadata.Image) map[lane]Changes {
 	if s.last != nil && image.Revision() <= s.last.Revision() {
 		return nil
 	}
 	wasLeaving, leaving := s.last != nil && s.leaving(s.last), s.leaving(image)
-	changes := make(map[int32]Changes)
+	changes := make(map[lane]Changes)
 	change := func(leader int32, k partitionKey, a *assignment) {
-		if changes[leader] == nil {
-			changes[leader] = make(Changes)
+		l := s.laneOf(leader, k)
+		if changes[l] == nil {
+			changes[l] = make(Changes)
 		}
-		changes[leader][k] = a
+		if changes[l][k] = a; a == nil {
+			s.count[l]--
+		}
 	}
 	if s.last != nil {
 		for t := range s.last.Topics() {
@@ -47,7 +70,6 @@ func (s *Sources) Apply(image *metadata.Image) map[int32]Changes {
 			for i := range t.Partitions {
 				if before, ok := s.sourceOf(t, i, wasLeaving); ok {
 					change(before.leader, partitionKey{t.ID, int32(i)}, nil)
-					s.count[before.leader]--
 				}
 			}
 		}
@@ -66,18 +88,18 @@ func (s *Sources) Apply(image *metadata.Image) map[int32]Changes {
 			before, followed := s.sourceOf(old, i, wasLeaving)
 			if followed && (!follows || before.leader != now.leader) {
 				change(before.leader, k, nil)
-				s.count[before.leader]--
 			}
 			if !follows || followed && before == now {
 				continue
 			}
 			if !followed || before.leader != now.leader {
-				s.count[now.leader]++
+				s.count[s.laneOf(now.leader, k)]++
 			}
 			change(now.leader, k, &assignment{
 				name:      fmt.Sprintf("%s-%d", t.Name, i),
 				open:      func() (Replica, error) { return s.open(t, int32(i)) },
 				throttled: now.throttled,
+				metered:   now.metered,
 			})
 		}
 	}
@@ -91,12 +113,12 @@ func (s *Sources) leaving(image *metadata.Image) bool {
 }
 
 // Has reports whether this broker fetches a partition from the leader.
-func (s *Sources) Has(leader int32) bool { return s.count[leader] > 0 }
+func (s *Sources) Has(leader int32) bool { return s.count[lane{leader: leader}] > 0 }
 
 // source says from where and how this broker fetches a partition.
 type source struct {
 	leader, leaderEpoch int32
-	throttled           bool
+	throttled, metered  bool
 }
 
 // sourceOf returns the source of a partition. ok is false if this broker does not follow the partition, or if t is nil.
@@ -114,5 +136,7 @@ func (s *Sources) sourceOf(t *metadata.Topic, partition int, leaving bool) (_ so
 	// The quota does not apply to a replica that is in sync, because writes with acks=all wait for this replica.
 	throttled := !slices.Contains(p.ISR, s.nodeID) &&
 		throttle.Throttled(config.TopicFollowerReplicationThrottledReplicas.Override(t.Configs), int32(partition), s.nodeID)
-	return source{p.Leader, p.LeaderEpoch, throttled}, true
+	metered := throttled || !slices.Contains(p.ISR, s.nodeID) &&
+		throttle.Throttled(config.TopicLeaderReplicationThrottledReplicas.Override(t.Configs), int32(partition), p.Leader)
+	return source{p.Leader, p.LeaderEpoch, throttled, metered}, true
 }

@@ -73,14 +73,7 @@ func (p *Partition) waitFlushed(a Appended) error {
 	if !a.FlushDue {
 		return nil
 	}
-	for {
-		log := p.Log()
-		// The flush can fail because the replica has moved to another directory. The log in the new directory also has
-		// the batch, so the next round of the loop flushes the new log.
-		if err := log.FlushTo(a.LastOffset + 1); err == nil || p.Log() == log {
-			return err
-		}
-	}
+	return p.onLog(func(log *logstore.Log) error { return log.FlushTo(a.LastOffset + 1) })
 }
 
 func (p *Partition) waitCommitted(ctx context.Context, a Appended) error {

@@ -109,6 +109,11 @@ func copyNext(log, future *logstore.Log, buf []byte) ([]byte, error) {
 			return buf, err
 		}
 	}
+	return appendNext(log, future, buf)
+}
+
+// appendNext is copyNext for a future log that is a prefix of the log.
+func appendNext(log, future *logstore.Log, buf []byte) ([]byte, error) {
 	from, end := future.Offsets().LogEnd, log.Offsets().LogEnd
 	if from >= end {
 		return buf, nil
@@ -132,12 +137,38 @@ func copyNext(log, future *logstore.Log, buf []byte) ([]byte, error) {
 	return buf, nil
 }
 
+// catchUp calls `next` until the future log has reached the present end of the log. It gives up after `limit` bytes.
+func catchUp(log, future *logstore.Log, limit int, next func(log, future *logstore.Log, buf []byte) ([]byte, error)) (done bool, err error) {
+	var buf []byte
+	for copied, end := 0, log.Offsets().LogEnd; ; copied += len(buf) {
+		if buf, err = next(log, future, buf[:0]); err != nil {
+			return false, err
+		}
+		if done = future.Offsets().LogEnd >= end; done || len(buf) == 0 || copied > limit {
+			return done, nil
+		}
+	}
+}
+
 // replaceLog blocks appends, copies the remaining batches, and makes the future log the partition's log. It returns false if
 // more than `limit` bytes remain, if the log has begun again, or if the future log is being flushed or cleaned at this moment. After the result false,
 // the caller tries again.
 func (p *Partition) replaceLog(ctx context.Context, future *logstore.Log, limit int) (bool, error) {
 	p.following.Lock()
 	defer p.following.Unlock()
+	log := p.Log()
+	if _, same, err := samePurges(log, future); err != nil || !same {
+		return false, err
+	}
+	if err := errors.Join(log.Load(), future.PrepareWrite()); err != nil {
+		return false, err
+	}
+	// copyNext is necessary even if both logs have the same end. If this replica is a follower, it may have truncated its log
+	// since the last copy, and appended other records at the same offsets. Truncations and gaps need fsyncs, so they come before mu.
+	// After them only a leader's appends can follow.
+	if done, err := catchUp(log, future, limit, copyNext); !done {
+		return false, err
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.stopped {
@@ -146,26 +177,9 @@ func (p *Partition) replaceLog(ctx context.Context, future *logstore.Log, limit 
 	if err := ctx.Err(); err != nil {
 		return false, err
 	}
-	log := p.Log()
-	if _, same, err := samePurges(log, future); err != nil || !same {
+	if done, err := catchUp(log, future, limit, appendNext); !done {
 		return false, err
 	}
-	var buf []byte
-	// copyNext is necessary even if both logs have the same end. If this replica is a follower, it may have truncated its log
-	// since the last copy, and appended other records at the same offsets.
-	for copied := 0; ; copied += len(buf) {
-		var err error
-		if buf, err = copyNext(log, future, buf[:0]); err != nil {
-			return false, err
-		}
-		if future.Offsets().LogEnd == log.Offsets().LogEnd {
-			break
-		}
-		if len(buf) == 0 || copied > limit {
-			return false, nil
-		}
-	}
-	future.SetConfig(log.Config())
 	p.hw.Lock()
 	defer p.hw.Unlock()
 	if err := future.ReplaceCurrent(log); logstore.IsBusy(err) {
@@ -173,6 +187,8 @@ func (p *Partition) replaceLog(ctx context.Context, future *logstore.Log, limit 
 	} else if err != nil {
 		return false, err
 	}
+	future.SetConfig(log.Config()) // not earlier: with flush.messages, another attempt would flush under mu
+	p.start.moved.Store(true)
 	p.log.Store(future)
 	return true, nil
 }

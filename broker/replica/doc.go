@@ -40,6 +40,7 @@
 // log. Waiters are signalled while Partition.hw is held; a Waiter takes no lock, and that of a Watch is the last. A goroutine that holds Set.applyMu or
 // Set.moveMu is allowed to wait for the end of a move, because a running move takes neither of these two locks. No
 // goroutine holds Set.mu, Partition.mu or Partition.hw during network access, access to the metadata store or an fsync. No
-// goroutine holds them while it opens, deletes or flushes a log. A follower holds Partition.following while it truncates
-// its log, which can include an fsync.
+// goroutine holds them while it opens, loads, deletes or flushes a log: an operation that needs a log's files first calls
+// [logstore.Log.Load] or [logstore.Log.PrepareWrite], which keep the log awake for a while. A fetch without records to read calls neither.
+// A follower holds Partition.following while it loads or truncates its log, which can include an fsync.
 package replica

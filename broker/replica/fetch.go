@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -49,6 +50,18 @@ type EpochEnd = follow.EpochEnd
 // Fetch reads whole batches, beginning at f.Offset. It returns NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH,
 // UNKNOWN_LEADER_EPOCH, OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC_OR_PARTITION or KAFKA_STORAGE_ERROR.
 func (p *Partition) Fetch(f FetchParams) (FetchResult, error) {
+	r, err := p.fetch(&f, errLoad)
+	if err == errLoad {
+		return p.fetch(&f, p.onLog((*logstore.Log).Load))
+	}
+	return r, err
+}
+
+// errLoad says that a fetch needs records, so the log must be loaded first. A reader that has all records lets the log sleep.
+var errLoad = errors.New("the log is not loaded")
+
+// fetch returns `unloaded` instead of reading records, unless it is nil.
+func (p *Partition) fetch(f *FetchParams, unloaded error) (FetchResult, error) {
 	version := p.waiters.version.Load()
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -56,6 +69,9 @@ func (p *Partition) Fetch(f FetchParams) (FetchResult, error) {
 		return FetchResult{}, err
 	}
 	r := FetchResult{version: version, Offsets: p.Log().Offsets()}
+	if unloaded != nil && r.Offsets.LogStart <= f.Offset && f.Offset < f.limit(r.Offsets) && (f.MaxBytes > 0 || f.AtLeastOne || f.ReplicaID >= 0) {
+		return FetchResult{}, unloaded
+	}
 	if f.LastFetchedEpoch >= 0 {
 		epoch, end := p.Log().EndOffsetForEpoch(f.LastFetchedEpoch)
 		if epoch < 0 || end < 0 {

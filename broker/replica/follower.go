@@ -89,8 +89,7 @@ func (p *Partition) appendFetched(leaderEpoch int32, records []byte, highWaterma
 	if p.mayHaveForked() {
 		return -1, p.compareLast(leaderEpoch, records)
 	}
-	latest, _ := log.LatestEpoch()
-	if follow.IsObsolete(followersView(log), logStart, latest == leaderEpoch) {
+	if follow.IsObsolete(followersView(log), logStart, p.agrees(leaderEpoch, logStart)) {
 		defer p.waiters.notify(0)
 		if err := log.TruncateFullyAndStartAt(logStart); err != nil {
 			return -1, err
@@ -122,6 +121,28 @@ func (p *Partition) appendFetched(leaderEpoch int32, records []byte, highWaterma
 	return flushTo, noSpace
 }
 
+// agreement is what the answers in the current leader epoch have shown about a follower's records.
+type agreement uint8
+
+const (
+	unproved agreement = iota
+	diverged           // the last answer has caused a truncation, and more can follow
+	agreed
+)
+
+// agrees notes an answer, and reports whether the log has only records that the leader has or had. Such a log need not be replaced when the
+// leader deletes all records. That would cost fsyncs, for which the other partitions of the fetcher wait. The caller holds `following`.
+func (p *Partition) agrees(leaderEpoch int32, leaderStart int64) bool {
+	at := p.Log().Offsets()
+	if p.agreement == diverged {
+		p.agreement = unproved
+	} else if leaderStart < at.LogEnd { // the leader could compare the last record
+		p.agreement = agreed
+	}
+	latest, _ := p.Log().LatestEpoch()
+	return latest == leaderEpoch || (p.agreement == agreed || at.LogStart == at.LogEnd) && slices.Contains(p.State().ISR, p.nodeID)
+}
+
 // Diverged truncates the log. `epoch` is the largest epoch in the leader's log that is not above the epoch of the
 // replica's last record. `end` is the offset one past the last record of this epoch in the leader's log.
 func (p *Partition) Diverged(leaderEpoch, epoch int32, end int64) error {
@@ -131,6 +152,7 @@ func (p *Partition) Diverged(leaderEpoch, epoch int32, end int64) error {
 	if err := p.checkFollows(leaderEpoch); err != nil {
 		return err
 	}
+	p.agreement = diverged
 	log := p.Log()
 	if from, comparing := log.Unproven(); comparing {
 		// A copy of a compacted log can see the start of an epoch later than the leader. If it has no records in between, the logs agree.

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -17,6 +18,8 @@ type HousekeeperOptions struct {
 	Producers  time.Duration // producer.id.expiration.check.interval.ms: removes expired producers
 	Now        func() time.Time
 	Logger     *slog.Logger
+
+	FirstRetention time.Duration // the time until the first run; 0 means Retention
 }
 
 // Housekeeper runs the periodic tasks for the partitions of a set: retention, flushes by time, the expiration of
@@ -36,7 +39,7 @@ const reopenInterval = 10 * time.Second
 func StartHousekeeper(set *Set, o HousekeeperOptions) *Housekeeper {
 	ctx, stop := context.WithCancel(context.Background())
 	h := &Housekeeper{opts: o, set: set, stop: stop}
-	h.every(ctx, o.Retention, func() { h.retain(false) })
+	h.after(ctx, cmp.Or(o.FirstRetention, o.Retention), o.Retention, func() { h.retain(false) })
 	h.every(ctx, o.Flush, h.flush)
 	h.every(ctx, o.Producers, h.expireProducers)
 	h.every(ctx, reopenInterval, func() {
@@ -58,15 +61,20 @@ func (h *Housekeeper) Stop() {
 }
 
 func (h *Housekeeper) every(ctx context.Context, interval time.Duration, do func()) {
+	h.after(ctx, interval, interval, do)
+}
+
+func (h *Housekeeper) after(ctx context.Context, first, interval time.Duration, do func()) {
 	if interval <= 0 {
 		return
 	}
 	h.running.Go(func() {
-		tick := time.NewTicker(interval)
+		tick := time.NewTicker(first)
 		defer tick.Stop()
 		for {
 			select {
 			case <-tick.C:
+				tick.Reset(interval)
 				do()
 			case <-ctx.Done():
 				return

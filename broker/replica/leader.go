@@ -16,7 +16,7 @@ import (
 func (p *Partition) lead(s *metadata.PartitionState) error {
 	p.hw.Lock()
 	p.replicas = isr.New(isr.Config{
-		Leader: p.nodeID, Replicas: s.Replicas, ISR: s.ISR, MinISR: s.MinInsync(p.minISR), MaxLag: p.maxLag,
+		Leader: p.nodeID, Replicas: s.Replicas, ISR: s.ISR, MinISR: s.MinInsync(p.minISR), MaxLag: p.maxLag, LogStart: p.Log().Offsets().LogStart,
 	}, p.now())
 	p.hw.Unlock()
 	p.Log().Prove(math.MaxInt64)

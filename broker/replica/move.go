@@ -158,6 +158,7 @@ func (s *Set) removeOldLog(ctx context.Context, tp topicPartition, m *move, old 
 	for {
 		err := m.future.Persist()
 		if err == nil {
+			m.partition.start.moved.Store(false)
 			return old.Dir().Delete(old)
 		}
 		if m.to().Offline() == nil {

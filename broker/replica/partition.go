@@ -27,6 +27,7 @@ type Partition struct {
 	following sync.Mutex
 	// unforkedIn is the leader epoch in which compareLast has succeeded. `following` guards it.
 	unforkedIn int32
+	agreement  agreement // `following` guards it
 
 	// mu guards the role. Appends and fetches hold its read lock. So a change of leader waits for them, and no append
 	// or fetch runs in an old epoch.
@@ -44,6 +45,7 @@ type Partition struct {
 
 	waiters waitList
 	commits commitQueue
+	start   startState
 	backlog backlog
 }
 
@@ -112,6 +114,11 @@ func (p *Partition) Apply(s metadata.PartitionState) error { return p.apply(&s) 
 func (p *Partition) apply(s *metadata.PartitionState) error {
 	p.following.Lock()
 	defer p.following.Unlock()
+	if s.Leader == p.nodeID && s.LeaderEpoch > p.State().LeaderEpoch {
+		if latest, _ := p.Log().LatestEpoch(); latest > s.LeaderEpoch { // only then does `lead` change a file
+			_ = p.Log().PrepareWrite() // `lead` gets the error too
+		}
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.stopped || s.Damaged && len(s.Replicas) == 0 || s.LeaderEpoch < p.state.LeaderEpoch || s.LeaderEpoch == p.state.LeaderEpoch && s.PartitionEpoch < p.state.PartitionEpoch {
@@ -143,6 +150,7 @@ func (p *Partition) apply(s *metadata.PartitionState) error {
 		p.Log().HoldPurges(math.MaxInt64) // no replica copies from a follower
 	}
 	if newEpoch {
+		p.agreement = unproved
 		p.wake()
 	} else if changed {
 		p.waiters.notify(0)
@@ -173,6 +181,7 @@ func (p *Partition) stop() {
 // wake wakes all waiting requests, so that they check the partition again.
 func (p *Partition) wake() {
 	p.commits.wakeAll()
+	p.start.notify()
 	p.waiters.notify(enoughForAll)
 }
 
@@ -236,6 +245,9 @@ func (p *Partition) AppendMarker(m Marker, callersEpoch int32) (Appended, error)
 // append calls the function `write` with the log and the leader epoch, if callersEpoch is the current epoch or -1. The parameter
 // `visible` is the number of bytes that become visible to waiters.
 func (p *Partition) append(callersEpoch int32, acks int16, visible int64, write func(log *logstore.Log, epoch int32) (logstore.AppendInfo, error)) (Appended, error) {
+	if err := p.prepareLeader(callersEpoch, (*logstore.Log).PrepareWrite); err != nil {
+		return Appended{}, err
+	}
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if err := p.checkLeaderLocked(callersEpoch); err != nil {
@@ -268,6 +280,9 @@ func (p *Partition) append(callersEpoch int32, acks int16, visible int64, write 
 // caller then asks the transaction coordinator whether the partition belongs to the transaction. See
 // [logstore.Log.BeginVerification].
 func (p *Partition) BeginVerification(producerID int64, epoch int16, firstSequence int32, implicitAdd bool) (v Verification, needed bool, err error) {
+	if err := p.prepareLeader(-1, (*logstore.Log).Load); err != nil {
+		return Verification{}, false, err
+	}
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if err := p.checkLeaderLocked(-1); err != nil {
@@ -294,6 +309,7 @@ func (p *Partition) advance(bytes int64) {
 
 func (p *Partition) advanceLocked(bytes int64) {
 	p.unsettle()
+	p.start.notify()
 	at := p.Log().Offsets()
 	hw := p.replicas.HighWatermark(at.LogEnd, at.HighWatermark)
 	if hw > at.HighWatermark {
@@ -308,12 +324,6 @@ func (p *Partition) advanceLocked(bytes int64) {
 	if bytes > 0 || hw > at.HighWatermark {
 		p.waiters.notify(bytes)
 	}
-}
-
-// DeleteRecordsBefore is [logstore.Log.DeleteRecordsBefore]. Followers and consumers learn the new start with their next response.
-func (p *Partition) DeleteRecordsBefore(offset int64) (start int64, err error) {
-	defer p.waiters.notify(0)
-	return p.Log().DeleteRecordsBefore(offset)
 }
 
 // Register adds w to the partition's waiters. The partition then tells w how many bytes become visible.

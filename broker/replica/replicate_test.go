@@ -320,7 +320,7 @@ func (r *replicated) serve(m fetchMessage) {
 	}
 	res, err := leader.p.Fetch(FetchParams{
 		Offset: m.position.Offset, MaxBytes: 500, AtLeastOne: true, ReplicaID: m.from, ReplicaEpoch: m.brokerEpoch,
-		CurrentLeaderEpoch: m.position.LeaderEpoch, LastFetchedEpoch: m.position.LastEpoch,
+		CurrentLeaderEpoch: m.position.LeaderEpoch, LastFetchedEpoch: m.position.LastEpoch, ReplicaLogStart: m.position.LogStart,
 	})
 	defer res.Slice.Release()
 	m.answered, m.fetchFailure, m.offsets, m.diverging = true, err, res.Offsets, res.Diverging

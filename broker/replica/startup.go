@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"slices"
 
 	"blumfeld/controller/metadata"
@@ -99,7 +100,7 @@ func (s *Set) chooseLog(tp topicPartition, cfg logstore.Config, t *metadata.Topi
 		if b.IsNewerThan(a) {
 			a, b = b, a
 		}
-		err = b.Dir().CloseAsStray(b)
+		err = errors.Join(inheritStart(a, b), b.Dir().CloseAsStray(b))
 		s.partitionsIn[first]--
 		s.logDirs[tp] = a.Dir()
 		s.partitionsIn[a.Dir()]++

@@ -115,7 +115,19 @@ func ReplicaFetch(v config.Values) fetcher.Limits {
 		MinBytes:          int32(config.ReplicaFetchMinBytes.Of(v)),
 		MaxWait:           followerWait(v),
 		MaxPause:          config.Millis(config.ReplicaFetchBackoffMs.Of(v)),
+		Grow:              !config.ReplicaFetchMaxBytes.IsSet(v), // Deviation: Kafka's limit is fixed
 	}
+}
+
+// FirstRetention returns the time from the start to the first run of retention. It is positive.
+//
+// Deviation: Kafka waits for the default delay even if the interval is shorter.
+func FirstRetention(v config.Values) time.Duration {
+	ms := config.LogInitialTaskDelayMs.Of(v)
+	if !config.LogInitialTaskDelayMs.IsSet(v) {
+		ms = min(ms, config.LogRetentionCheckIntervalMs.Of(v))
+	}
+	return config.Millis(max(ms, 1))
 }
 
 // followerWait returns how long a fetch of a follower waits for records. It is at most a third of broker.session.timeout.ms. The leader

@@ -18,6 +18,7 @@ type place struct {
 type history struct {
 	at    place
 	start int64 // records below this offset can be deleted
+	gone  int64 // the deletion of the records below this offset is acknowledged
 	end   int64 // all records below this offset are committed
 	// cleaned is an offset that no cleaning of any replica has passed.
 	cleaned int64
@@ -168,6 +169,7 @@ func (c *cluster) checkHolders(at place) {
 	}
 	for _, list := range [][]int32{h.state.ISR, h.state.ELR} {
 		for _, id := range list {
+			c.checkGone(c.node(id), h)
 			if b, _ := c.image().Broker(id); b.Unclean && c.compaction != nil {
 				// This broker leaves both lists before it can lead. It compares its older leader epochs with the leader's, and gaps can
 				// make them differ. Then it truncates committed records and copies them again.

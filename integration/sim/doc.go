@@ -4,7 +4,7 @@
 //
 // # The real parts
 //
-// Each broker has its real partitions, logs, inventory, fetch sessions, handlers of Produce and Fetch, the real code of joining and heartbeats
+// Each broker has its real partitions, logs, inventory, fetch sessions, handlers of Produce, Fetch and DeleteRecords, the real code of joining and heartbeats
 // (package member), and its real controller with the duties of the active controller. The package replaces only the parts that have a
 // clock, a goroutine or a connection:
 //
@@ -28,6 +28,7 @@
 //     the leader. The log has the record only once, although producers repeat their requests.
 //   - In a compacted topic, each replica that may become the leader gives a read_committed consumer the right last stable offset and the
 //     right last value of each key.
+//   - After an acknowledged DeleteRecords, no replica that may become the leader has the deleted records.
 //   - The high watermark of a replica in sync never moves back.
 //   - A leader never tells an idempotent producer that earlier records of this producer are missing.
 //   - When the faults end, all replicas get in sync, producers can write, and all logs are the same.

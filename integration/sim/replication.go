@@ -13,6 +13,7 @@ import (
 
 	"blumfeld/broker/api"
 	"blumfeld/broker/fetcher"
+	"blumfeld/broker/replica"
 	"blumfeld/controller/metadata"
 	"blumfeld/protocol"
 )
@@ -85,6 +86,14 @@ func (l *link) fetch() {
 			p.after(max(resume.Sub(p.now()), ms), again)
 		}
 		return
+	}
+	if unsaved := slices.Clone(l.session.Unsaved()); len(unsaved) > 0 {
+		slices.SortFunc(unsaved, func(a, b *replica.Partition) int { return cmp.Compare(a.ID(), b.ID()) })
+		p.after(p.c.latency(), func() {
+			for _, r := range unsaved {
+				replica.SaveStarts(r) // after an error, the session names the replica again
+			}
+		})
 	}
 	l.waiting = true
 	sortTopics(req)

@@ -36,7 +36,8 @@ func (c *cluster) deleteTopic(p *process) {
 	})
 }
 
-// created starts a reader and two producers for a new partition. A compacted partition also gets transactions.
+// created starts a reader and two producers for a new partition. A compacted partition also gets transactions, and half of the others
+// get deletions.
 func (c *cluster) created(at place) {
 	c.newReader(at)
 	for range 2 {
@@ -45,6 +46,8 @@ func (c *cluster) created(at place) {
 	if c.compaction != nil {
 		c.producerIDs += 2
 		c.transact(at, [2]int64{c.producerIDs - 1, c.producerIDs})
+	} else if c.rng.IntN(2) == 0 {
+		c.deleteRecords(at, leaderView{-1, -1})
 	}
 }
 

@@ -47,6 +47,9 @@ func (p *process) await(req kmsg.Request, finish func()) {
 		if p.c.rng.IntN(30) == 0 {
 			limit = p.c.latency()
 		}
+	case *kmsg.DeleteRecordsRequest:
+		p.after(time.Duration(req.TimeoutMillis)*ms, finish)
+		return
 	case *kmsg.FetchRequest:
 		limit = time.Duration(req.MaxWaitMillis) * ms
 	}

@@ -45,12 +45,12 @@ func RestartAt(l Log, leaderStart int64) (start int64, ok bool) {
 }
 
 // IsObsolete reports whether the follower replaces its log by an empty log that begins at the leader's log start. This is necessary if
-// the leader has deleted all records that the follower has. fromLeader says whether the follower's last record is from the current leader.
+// the leader has deleted all records that the follower has. fromLeader says whether these records are known to agree with the leader's.
 //
 // Usually it is not enough to raise the log start. The leader has no epochs for deleted records, so it cannot say whether the
 // follower's records diverge. If a crash then undid the new log start, diverging records would be visible again.
 //
-// But if the follower's last record is from the current leader, all its records agree with the leader's. If no record is missing
+// But they agree, for example, if the follower's last record is from the current leader. If no record is missing
 // either, the follower only raises its log start. So it still recognizes the last batches of idempotent producers.
 func IsObsolete(l Log, leaderStart int64, fromLeader bool) bool {
 	complete := l.End == leaderStart && fromLeader

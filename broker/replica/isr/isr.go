@@ -19,7 +19,7 @@
 // A follower is about to join when a fetch shows that it has all records that the leader had at the follower's previous
 // fetch. Both fetches are in the leader's epoch, so these records include all records from before this epoch. This
 // matters for a new leader: it can have committed records without knowing that they are committed. The follower joins
-// when it has all committed records.
+// when it has all committed records, and none whose deletion is committed; see Replicas.CommitStart.
 //
 // A follower leaves when it did not reach the end of the leader's log for replica.lag.time.max.ms. It leaves immediately if it
 // fetches committed records again: then it has lost its copy of these records.
@@ -66,6 +66,7 @@ type Replicas struct {
 	minISR    int
 	isr       []int32 // committed
 	followers []follower
+	start     int64 // a follower joins only with at least this log start
 
 	proposed []int32  // nil if there is no proposal
 	last     *attempt // nil before the first proposal
@@ -147,11 +148,12 @@ type Config struct {
 	ISR      []int32
 	MinISR   int           // min.insync.replicas
 	MaxLag   time.Duration // replica.lag.time.max.ms
+	LogStart int64         // of the leader; an earlier leader may have committed it
 }
 
 // New returns the view of a leader that begins its epoch now.
 func New(c Config, now time.Time) Replicas {
-	r := Replicas{leader: c.Leader, maxLag: c.MaxLag, minISR: c.MinISR}
+	r := Replicas{leader: c.Leader, maxLag: c.MaxLag, minISR: c.MinISR, start: c.LogStart}
 	r.Committed(c.Replicas, c.ISR)
 	for i := range r.followers {
 		// After a change of leader, each follower has the whole replica.lag.time.max.ms to reach the end of the new leader's log.
@@ -203,7 +205,7 @@ func (r *Replicas) Fetched(now time.Time, fetch Fetch, leaderEnd int64) bool {
 	if f.lastFetch.After(f.following) {
 		f.following = f.lastFetch
 	}
-	f.epoch, f.logStart, f.logEnd = fetch.BrokerEpoch, fetch.LogStart, fetch.Offset
+	f.epoch, f.logStart, f.logEnd = fetch.BrokerEpoch, max(fetch.LogStart, 0), fetch.Offset
 	f.lastFetch, f.leaderEnd = now, leaderEnd
 	return true
 }
@@ -277,11 +279,25 @@ func (r *Replicas) HighWatermark(leaderEnd, current int64) int64 {
 	}
 	hw := leaderEnd
 	for _, f := range r.followers {
-		if f.joining || slices.Contains(r.isr, f.id) || slices.Contains(r.proposed, f.id) {
+		if r.counts(&f) {
 			hw = min(hw, f.logEnd)
 		}
 	}
 	return max(hw, current)
+}
+
+func (r *Replicas) counts(f *follower) bool {
+	return f.joining || slices.Contains(r.isr, f.id) || slices.Contains(r.proposed, f.id)
+}
+
+// CommitStart reports whether all followers that count for the high watermark have reached a log start. From then on, no follower joins
+// with a lower one. While the ISR is smaller than min.insync.replicas, replicas outside it can become leader, so all must reach the start.
+func (r *Replicas) CommitStart(start int64) bool {
+	if slices.ContainsFunc(r.followers, func(f follower) bool { return f.logStart < start && (r.counts(&f) || !r.Enough()) }) {
+		return false
+	}
+	r.start = max(r.start, start)
+	return true
 }
 
 // Joining reports whether the high watermark waits for a follower, even if it is not in the committed ISR.
@@ -352,7 +368,7 @@ func (r *Replicas) want(now time.Time, leaderEnd, highWatermark int64) []int32 {
 		return next
 	}
 	for _, f := range r.followers {
-		if f.joining && f.logEnd >= highWatermark && !slices.Contains(next, f.id) {
+		if f.joining && f.logEnd >= highWatermark && f.logStart >= r.start && !slices.Contains(next, f.id) {
 			next = append(next, f.id)
 		}
 	}

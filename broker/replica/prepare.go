@@ -1,0 +1,29 @@
+package replica
+
+import (
+	"cmp"
+
+	"blumfeld/logstore"
+)
+
+// onLog calls `do` with the log, and again if it has failed because the replica has moved to another directory. `do` may wait for the
+// disk, so the caller holds neither mu nor hw.
+func (p *Partition) onLog(do func(*logstore.Log) error) error {
+	for {
+		log := p.Log()
+		if err := do(log); err == nil || p.Log() == log {
+			return err
+		}
+	}
+}
+
+// prepareLeader is onLog for the work that a leader does before it takes mu. A request to another replica wakes no log.
+func (p *Partition) prepareLeader(callersEpoch int32, do func(*logstore.Log) error) error {
+	if err := p.CheckLeader(callersEpoch); err != nil {
+		return err
+	}
+	if err := p.onLog(do); err != nil {
+		return cmp.Or(p.CheckLeader(callersEpoch), err) // the topic may have been deleted meanwhile
+	}
+	return nil
+}

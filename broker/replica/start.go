@@ -1,0 +1,140 @@
+package replica
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/logstore"
+)
+
+// Deleted records stay deleted when each replica that can become leader has the new log start on its disk. So a follower tells its leader
+// only a start that it has saved, and the leader waits for these reports.
+
+// startState is what a partition knows about the start of its log on disk.
+type startState struct {
+	saved   atomic.Int64                  // the start on disk is not below this offset
+	moved   atomic.Bool                   // a power failure can still bring back the log in the former directory
+	changed atomic.Pointer[chan struct{}] // closed when AwaitStart must check again; nil if nobody waits
+}
+
+func (s *startState) watch() <-chan struct{} {
+	for {
+		if c := s.changed.Load(); c != nil {
+			return *c
+		}
+		s.changed.CompareAndSwap(nil, new(make(chan struct{})))
+	}
+}
+
+func (s *startState) notify() {
+	if c := s.changed.Load(); c != nil && s.changed.CompareAndSwap(c, nil) {
+		close(*c)
+	}
+}
+
+// DeleteRecordsBefore is [logstore.Log.DeleteRecordsBefore]. Followers and consumers learn the new start with their next response. A crash
+// or a failover can undo it until [SaveStarts] and [Partition.AwaitStart] have succeeded.
+func (p *Partition) DeleteRecordsBefore(offset int64) (start int64, err error) {
+	if start := p.Log().Offsets().LogStart; 0 <= offset && offset <= start {
+		return start, nil // an idle log sleeps on
+	}
+	if err := p.onLog((*logstore.Log).PrepareWrite); err != nil {
+		return 0, err
+	}
+	defer p.waiters.notify(enoughForAll)
+	p.mu.RLock() // a move must not replace the log now
+	defer p.mu.RUnlock()
+	return p.Log().DeleteRecordsBefore(offset)
+}
+
+// SavedStart returns the log start as far as [SaveStarts] has made it durable.
+func (p *Partition) SavedStart() int64 {
+	saved, start := p.start.saved.Load(), p.Log().Offsets().LogStart
+	if saved > start { // the log has begun again
+		p.start.saved.CompareAndSwap(saved, start)
+	}
+	return min(saved, start)
+}
+
+func (p *Partition) saveStart() error {
+	return p.onLog(func(log *logstore.Log) error {
+		start := log.Offsets().LogStart
+		if p.start.moved.Load() {
+			if err := log.Persist(); err != nil {
+				return err
+			}
+		}
+		err := log.SaveStart()
+		if err == nil {
+			p.start.saved.Store(start)
+		}
+		return err
+	})
+}
+
+// savesAtOnce bounds the threads and open files of SaveStarts: a log may need a flush of its own.
+const savesAtOnce = 128
+
+// SaveStarts makes the log starts of partitions durable, and returns the error of each. They wait together, so that they share fsyncs.
+func SaveStarts(partitions ...*Partition) []error {
+	if len(partitions) == 1 {
+		return []error{partitions[0].saveStart()}
+	}
+	errs := make([]error, len(partitions))
+	var saving sync.WaitGroup
+	for first := range min(len(partitions), savesAtOnce) {
+		saving.Go(func() {
+			for i := first; i < len(partitions); i += savesAtOnce {
+				errs[i] = partitions[i].saveStart()
+			}
+		})
+	}
+	saving.Wait()
+	return errs
+}
+
+// AwaitStart waits until each follower that can become leader has saved this log start. It returns NOT_LEADER_OR_FOLLOWER when the leader
+// epoch has ended, and REQUEST_TIMED_OUT when ctx has.
+func (p *Partition) AwaitStart(ctx context.Context, leaderEpoch int32, start int64) error {
+	for {
+		changed := p.start.watch()
+		if done, err := p.commitStart(leaderEpoch, start); done || err != nil {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return kerr.RequestTimedOut
+		}
+	}
+}
+
+func (p *Partition) commitStart(leaderEpoch int32, start int64) (bool, error) {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	if p.checkLeaderLocked(leaderEpoch) != nil {
+		return false, kerr.NotLeaderForPartition
+	}
+	p.hw.Lock()
+	defer p.hw.Unlock()
+	return p.replicas.CommitStart(start), nil
+}
+
+// inheritStart gives a log the start of another log of its partition, if that is higher.
+func inheritStart(log, from *logstore.Log) error {
+	start, own := from.Offsets().LogStart, log.Offsets()
+	switch {
+	case start <= own.LogStart:
+		return nil
+	case start > own.LogEnd:
+		return log.TruncateFullyAndStartAt(start)
+	}
+	log.SetHighWatermark(max(own.HighWatermark, start))
+	if _, err := log.DeleteRecordsBefore(start); err != nil {
+		return err
+	}
+	return log.SaveStart()
+}
