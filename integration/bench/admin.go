@@ -14,9 +14,9 @@ import (
 )
 
 // newTopic creates a topic with a unique name and waits until its partitions serve requests.
-func newTopic(ctx context.Context, addr string, partitions int32) (string, error) {
+func newTopic(ctx context.Context, addr string, partitions int32, configs ...kmsg.CreateTopicsRequestTopicConfig) (string, error) {
 	name := "bench-" + strconv.FormatInt(time.Now().UnixNano(), 36)
-	if err := createTopic(ctx, addr, name, partitions); err != nil {
+	if err := createTopic(ctx, addr, name, partitions, configs...); err != nil {
 		return "", err
 	}
 	return name, served(ctx, addr, name, partitions)
@@ -72,9 +72,9 @@ func sleep(ctx context.Context, d time.Duration) error {
 }
 
 // createTopic creates a topic with the broker's default number of replicas: 1 on a single broker, 3 in a cluster.
-func createTopic(ctx context.Context, addr, name string, partitions int32) error {
+func createTopic(ctx context.Context, addr, name string, partitions int32, configs ...kmsg.CreateTopicsRequestTopicConfig) error {
 	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, partitions, -1
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor, topic.Configs = name, partitions, -1, configs
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = append(req.Topics, topic)
 	return request(ctx, addr, func(ctx context.Context, cl *kgo.Client) (int16, error) {

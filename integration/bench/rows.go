@@ -70,7 +70,7 @@ func rows() []row {
 		[]row{startUpRow(0), idleRow(), startUpRow(1000)},
 		produceRows(),
 		[]row{memoryRow("produce", "the produce rows")},
-		fetchRows(), latencyRows(), clientRows(), toolRows(), connectionRows(), groupRows(), consumerRows(), shareRows(), transactionRows(), topicRows(), []row{commandRow(), searchRow()},
+		fetchRows(), latencyRows(), clientRows(), codecRows(), flushRows(), toolRows(), connectionRows(), groupRows(), consumerRows(), shareRows(), transactionRows(), topicRows(), []row{commandRow(), searchRow()},
 		[]row{memoryRow("memory", "all rows")},
 		secureRows(), []row{connectionMemoryRow()}, joinRows(), registryRows(), clusterRows(), []row{distantRow()},
 	)
