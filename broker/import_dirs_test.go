@@ -91,7 +91,7 @@ func TestImportOfCompactedLog(t *testing.T) { synctest.Test(t, testImportOfCompa
 func testImportOfCompactedLog(t *testing.T) {
 	from, _ := kafkaDirectory(t)
 	lose := func(dir string) {
-		for _, name := range []string{".kafka_cleanshutdown", "recovery-point-offset-checkpoint"} {
+		for _, name := range []string{".kafka_cleanshutdown", "recovery-point-offset-checkpoint", "log-manifest"} {
 			if err := os.Remove(filepath.Join(dir, name)); err != nil {
 				t.Fatal(err)
 			}

@@ -90,7 +90,7 @@ func TestLostLog(t *testing.T) {
 func (s *restarts) forgetEvidence(dirs ...string) {
 	s.t.Helper()
 	for _, dir := range dirs {
-		for _, file := range []string{"broker.logs", "broker.stamp", "segment-size-checkpoint"} {
+		for _, file := range []string{"log-manifest", "log-manifest.format5", "broker.stamp"} {
 			s.remove(dir + "/" + file)
 		}
 	}

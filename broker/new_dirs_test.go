@@ -233,7 +233,7 @@ func testLogDirWithoutNewTopic(t *testing.T) {
 	lost := s.fill(r)
 	s.end(r)
 	s.remove(fmt.Sprintf("/two/t-%d", lost))
-	for _, file := range []string{"broker.logs", "recovery-point-offset-checkpoint", "segment-size-checkpoint"} {
+	for _, file := range []string{"log-manifest", "log-manifest.format5", "recovery-point-offset-checkpoint"} {
 		s.remove("/two/" + file)
 	}
 	if got, want := s.start("/one,/two").dial().codes("t", lost), "produce 0 fetch 0 list 0"; got != want {

@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -39,13 +40,14 @@ type directory struct {
 	stamp     int64
 	stampedAt int64 // Dir.Checkpoints at the last stamp
 
-	entries map[replica.Key]entry
-	listed  bool  // logsFile exists
-	size    int64 // of logsFile
-	stale   bool  // logsFile differs from `entries`
+	entries    map[replica.Key]entry
+	listed     bool  // the directory has a list of its logs
+	inManifest bool  // from format 5 on, the list is there instead of logsFile
+	size       int64 // of logsFile
+	stale      bool  // the list differs from `entries`
 }
 
-// entry is a line of logsFile.
+// entry is a log in the list.
 type entry struct {
 	topic    string
 	lost     *disks.Loss // nil for a whole log, to save memory; never changed in place
@@ -101,6 +103,13 @@ func readDirectory(fsys vfs.FS, dir *logstore.Dir) *directory {
 			d.stale = true // a power failure has interrupted an append
 		}
 	}
+	if d.inManifest = d.Format5(); d.inManifest && !d.offline() {
+		for f, loss := range d.Listed() {
+			e := entry{topic: f.Topic}
+			e.lost, _ = parseLoss(loss)
+			d.entries[replica.Key{Topic: f.TopicID, Partition: f.Partition}], d.listed = e, true
+		}
+	}
 	d.unread = d.offline()
 	return d
 }
@@ -132,13 +141,46 @@ func (d *directory) setEntries(entries map[replica.Key]entry) {
 	d.entries = entries
 }
 
-// saveEntries writes logsFile anew if it is stale.
+// useFormat lets the directory use a format that the whole cluster has.
+func (d *directory) useFormat(level int16) {
+	if level >= metadata.Format4 {
+		d.RecordSizes()
+	}
+	if level >= metadata.Format5 && !d.inManifest {
+		if d.inManifest, d.stale = true, d.stale || d.listed; !d.stale {
+			d.UseFormat5()
+		}
+	}
+}
+
+// toManifest saves entries. Of two topics with one name, the manifest gets the newer.
+func (d *directory) toManifest(entries map[replica.Key]entry, only bool) error {
+	logs, ids := make(map[logstore.FoundLog]string, len(entries)), make(map[string]replica.Key)
+	for key, e := range entries {
+		if other, ok := ids[e.topic]; !ok || e.revision > entries[other].revision {
+			ids[e.topic] = key
+		}
+	}
+	for key, e := range entries {
+		if ids[e.topic].Topic == key.Topic {
+			logs[logstore.FoundLog{Topic: e.topic, Partition: key.Partition, TopicID: key.Topic}] = formatLoss(e.loss())
+		}
+	}
+	err := d.SetListed(logs, only)
+	d.listed, d.stale = d.listed || err == nil, err != nil
+	return err
+}
+
+// saveEntries writes the list anew if it is stale.
 func (d *directory) saveEntries() error {
 	if !d.stale {
 		return nil
 	}
 	if err := d.SyncNames(); err != nil { // a listed folder must survive a power failure
 		return err
+	}
+	if d.inManifest {
+		return d.toManifest(d.entries, true)
 	}
 	lines := make([][]byte, 0, len(d.entries))
 	for key, e := range d.entries {
@@ -153,7 +195,7 @@ func (d *directory) saveEntries() error {
 	return nil
 }
 
-// addEntries adds logs to logsFile. A line that a power failure takes is only less evidence, so it is synced only if it ends a loss.
+// addEntries adds logs to the list. A line of logsFile that a power failure takes is only less evidence, so it is synced only if it ends a loss.
 func (d *directory) addEntries(entries map[replica.Key]entry) error {
 	var lines []byte
 	endsLoss := false
@@ -168,6 +210,9 @@ func (d *directory) addEntries(entries map[replica.Key]entry) error {
 	}
 	if err := d.SyncNames(); err != nil {
 		return err
+	}
+	if d.inManifest {
+		return d.toManifest(entries, false)
 	}
 	f, err := d.fs.Create(d.file(logsFile))
 	if err != nil {
@@ -189,19 +234,22 @@ func compareKeys(a, b replica.Key) int {
 }
 
 func appendEntry(dst []byte, key replica.Key, e entry) []byte {
-	dst = fmt.Appendf(dst, "%s %d %s ", metadata.FormatID(key.Topic), key.Partition, e.topic)
+	return fmt.Appendf(dst, "%s %d %s %s\n", metadata.FormatID(key.Topic), key.Partition, e.topic, cmp.Or(formatLoss(e.loss()), "log"))
+}
+
+func formatLoss(loss disks.Loss) string {
 	switch {
-	case e.loss().Cause == "":
-		return append(dst, "log\n"...)
-	case e.loss().Accepted:
-		return fmt.Appendf(dst, "accepted %s %q\n", e.loss().Cause, e.loss().Detail)
+	case loss.Cause == "":
+		return ""
+	case loss.Accepted:
+		return fmt.Sprintf("accepted %s %q", loss.Cause, loss.Detail)
 	}
-	return fmt.Appendf(dst, "lost %s %q\n", e.loss().Cause, e.loss().Detail)
+	return fmt.Sprintf("lost %s %q", loss.Cause, loss.Detail)
 }
 
 func parseEntry(line string) (key replica.Key, e entry, ok bool) {
 	line, whole := strings.CutSuffix(line, "\n")
-	f := strings.SplitN(line, " ", 6)
+	f := strings.SplitN(line, " ", 4)
 	if !whole || len(f) < 4 {
 		return key, e, false
 	}
@@ -210,10 +258,16 @@ func parseEntry(line string) (key replica.Key, e entry, ok bool) {
 	if key.Partition, e.topic = int32(partition), f[2]; !ok || err != nil || metadata.ValidateTopicName(e.topic) != "" {
 		return key, e, false
 	}
-	if len(f) == 4 {
-		return key, e, f[3] == "log"
+	e.lost, ok = parseLoss(f[3])
+	return key, e, ok || f[3] == "log"
+}
+
+func parseLoss(text string) (*disks.Loss, bool) {
+	state, text, _ := strings.Cut(text, " ")
+	cause, text, _ := strings.Cut(text, " ")
+	detail, err := strconv.Unquote(text)
+	if err != nil || cause == "" || state != "lost" && state != "accepted" {
+		return nil, false
 	}
-	detail, err := strconv.Unquote(f[len(f)-1])
-	e.lost = &disks.Loss{Cause: disks.Cause(f[4]), Detail: detail, Accepted: f[3] == "accepted"}
-	return key, e, len(f) == 6 && err == nil && f[4] != "" && (e.loss().Accepted || f[3] == "lost")
+	return &disks.Loss{Cause: disks.Cause(cause), Detail: detail, Accepted: state == "accepted"}, true
 }

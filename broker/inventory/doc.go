@@ -14,8 +14,10 @@
 //	broker.cluster  the cluster id, only in a new directory whose meta.properties had to stay without it
 //	broker.logs     one line for each log: topic id, partition, topic, and either "log" or a loss. A later line replaces an earlier one
 //
+// From format 5 on, the manifest of the directory has the list of logs, and there is no broker.logs.
+//
 // # Order
 //
-// A start reports its losses to the cluster, then writes them to broker.logs, and only then replaces the evidence from which it has learned
+// A start reports its losses to the cluster, then writes them to the list, and only then replaces the evidence from which it has learned
 // them. So after a crash at any point, the next start finds the same losses.
 package inventory

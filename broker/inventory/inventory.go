@@ -138,9 +138,7 @@ func (v *Inventory) stamp(image *metadata.Image, all bool) (dirs []metadata.Dire
 		if d.offline() {
 			continue
 		}
-		if image.Format() >= metadata.Format4 {
-			d.RecordSizes()
-		}
+		d.useFormat(image.Format())
 		err = errors.Join(err, d.saveEntries())
 		// A directory that is stamped and not registered would look like an old copy. With two more stamps than the registered one, the
 		// metadata would.

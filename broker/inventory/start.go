@@ -149,6 +149,9 @@ func (v *Inventory) manualStep(s *survey, clusterID string) string {
 func (v *Inventory) settle(s *survey, image *metadata.Image) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	for _, d := range v.dirs {
+		d.useFormat(image.Format())
+	}
 	if err := v.listReplicas(s); err != nil {
 		return err
 	}

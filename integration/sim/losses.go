@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"blumfeld/controller/metadata"
+	"blumfeld/logstore"
 	"blumfeld/logstore/vfs"
 )
 
@@ -39,8 +40,7 @@ func (c *cluster) loseFiles(n *node) {
 	}
 	victim := p.hosted()[c.rng.IntN(len(p.hosted()))]
 	name := path.Join(dataDir, fmt.Sprintf("%s-%d", victim.Log().Topic(), victim.partition))
-	listed, _ := vfs.ReadFile(n.disk, path.Join(dataDir, "broker.logs"), 1<<20)
-	if !strings.Contains(string(listed), fmt.Sprintf("%s %d ", metadata.FormatID(victim.topic), victim.partition)) {
+	if !n.lists(victim.place) {
 		return
 	}
 	if c.rng.IntN(2) == 0 && errors.Join(victim.Log().Flush(), p.dir.Checkpoint()) == nil {
@@ -54,6 +54,21 @@ func (c *cluster) loseFiles(n *node) {
 		c.fail("%v", err)
 	}
 	c.lose(n, func(at place) bool { return at == victim.place })
+}
+
+// lists reports whether the next start would expect a log. On a full disk, the running broker can know more.
+func (n *node) lists(at place) bool {
+	dir, err := logstore.OpenDir(n.disk.Clone(), dataDir, logstore.DirOptions{NodeID: n.id, Manual: true})
+	if err != nil {
+		return false
+	}
+	defer dir.Close()
+	for l := range dir.Listed() {
+		if l.TopicID == at.topic && l.Partition == at.partition {
+			return true
+		}
+	}
+	return false
 }
 
 // segmentsFrom returns the segments with records from an offset on. It returns none while a deleted segment could stand in for them.

@@ -156,6 +156,10 @@ func (c *cluster) boot(n *node) {
 	n.abrupt = n.abrupt || !dir.HadCleanShutdown()
 	p.start(0, p.join)
 	p.every(c.jobs, dir.RunJobs)
+	// A sleep flushes, so most processes leave their logs awake for the power failures.
+	if c.rng.IntN(3) == 0 {
+		p.every(time.Duration(50+c.rng.IntN(1000))*time.Millisecond, dir.SleepIdle)
+	}
 	if c.compaction != nil {
 		p.every(c.compaction.backoff, p.clean)
 		p.every(2*time.Second, p.compareTables)
