@@ -58,6 +58,7 @@ type node struct {
 	controller   *controller.Controller
 	following    atomic.Pointer[controller.Controller] // `controller`, for goroutines that begin before it exists
 	noVote       atomic.Bool                           // see VoterOptions.NoVote
+	serving      atomic.Pointer[server.Server]
 
 	schemaBatches     repair.Schemas // nil if the node is only a controller
 	controllerMetrics metrics.Late   // if the node is only a controller
@@ -195,7 +196,9 @@ func (n *node) closeListeners() {
 
 // openFiles opens the log directories and the metadata, and checks that they belong together.
 func (n *node) openFiles(ctx context.Context) (err error) {
-	n.dirs = logdirs.New(n.dirOptions())
+	o := n.dirOptions()
+	o.Slept = n.reclaim
+	n.dirs = logdirs.New(o)
 	closeDirs := sync.OnceFunc(n.closing(n.dirs))
 	n.parts.push(closeDirs)
 	if n.Values.HasRole("broker") {
@@ -240,6 +243,13 @@ func (n *node) knownClusterID() string {
 		return c.Image().ClusterID()
 	}
 	return id
+}
+
+// reclaim returns the memory of logs that have gone to sleep.
+func (n *node) reclaim(logs int) {
+	if s := n.serving.Load(); s != nil && logs >= manyPartitions {
+		s.Reclaim()
+	}
 }
 
 // startController starts the remaining parts of a node that is only a controller.
@@ -332,6 +342,7 @@ func (n *node) serve(s *server.Server, ready func() error) {
 			s.ServeRegistry(socket, l.Name)
 		}
 	}
+	n.serving.Store(s)
 	n.ready.started.Store(&ready)
 	n.serveTokens()
 	n.parts.push(repair.ServeFullBackups(n.Network, n.Values.MetadataDir(), n.store, n.schemaBatches, n.Logger))

@@ -35,7 +35,11 @@ func (d *Dir) SleepIdle() {
 	if err := d.rest(idle); err != nil {
 		d.logger.Warn("idle logs stay in memory", "err", err)
 	}
-	d.o.Slept(len(slices.DeleteFunc(idle, func(l *Log) bool { return !l.Asleep() })))
+	slept := len(slices.DeleteFunc(idle, func(l *Log) bool { return !l.Asleep() }))
+	if slept >= manyLogs {
+		_ = d.Checkpoint() // or the next one would take much of the freed memory again
+	}
+	d.o.Slept(slept)
 }
 
 func (l *Log) holdIfIdle() bool {

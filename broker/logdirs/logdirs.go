@@ -33,6 +33,7 @@ type Options struct {
 	FS     vfs.FS
 	Now    func() time.Time
 	Logger *slog.Logger
+	Slept  func(logs int) // see logstore.DirOptions; it can be nil
 }
 
 // Dirs are the directories of log.dirs.
@@ -68,6 +69,7 @@ func (d *Dirs) Open(open func(vfs.FS, string, logstore.DirOptions) (*logstore.Di
 			Files:                  files,
 			Now:                    d.opts.Now,
 			Logger:                 d.opts.Logger,
+			Slept:                  d.opts.Slept,
 			Offline: func(error) {
 				select {
 				case d.failed <- struct{}{}:
