@@ -55,6 +55,7 @@ type Balancer struct {
 	changed   time.Time // when they changed
 	inactive  map[int32]time.Time
 	began     map[arrival]time.Time
+	elected   map[arrival]election
 	said      map[string]bool // the warnings of the last step
 }
 
@@ -144,7 +145,7 @@ func (b *Balancer) decide(v *view) []controller.Move {
 	if !v.Automatic || v.now.Sub(b.changed) < calmTime {
 		return nil
 	}
-	if moves := v.elections(); len(moves) > 0 && config.AutoLeaderRebalanceEnable.Of(b.Values) {
+	if moves := b.unrefused(v, v.elections()); len(moves) > 0 && config.AutoLeaderRebalanceEnable.Of(b.Values) {
 		return moves
 	}
 	if v.moving || v.awaited || v.lagging && v.now.Sub(b.changed) < catchUpTime || !b.sizes.complete(v) {
