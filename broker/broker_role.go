@@ -42,6 +42,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	site.checkAnnounced(ctx, n.Network, n.Logger)
 	deps := n.brokerDeps(brokers, p, c)
 	schemas := n.addRegistry(deps, brokers)
+	mender := n.addMender(deps, live)
 	n.certificates.Apply(live.Apply(n.controller.Image())) // the pages must know which listeners ask for certificates
 	s := n.newServer(deps, func(s *server.Server) http.Handler {
 		return n.pages(s, site, p.set, n.brokerMetrics(p.set, c, brokers), schemas)
@@ -88,6 +89,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 			n.fail(err)
 		}
 	}))
+	n.front.push(background.Go(mender.Run))
 	err := topics.finish(ctx, settings.RegistrationTimeout(v))
 	return Started{NodeID: settings.NodeID(v), Address: site.address(), Console: site.consoleURL(n.webListeners()), Dirs: v.LogDirs(), Joined: v.Joined()}, err
 }

@@ -8,7 +8,7 @@ import (
 	"blumfeld/controller/metadata"
 )
 
-// This file has what brokers tell the cluster about their logs after a start.
+// This file has what brokers tell the cluster about their logs.
 
 // LogState is what a broker has found of a replica's log.
 type LogState uint8
@@ -25,6 +25,9 @@ const (
 	LogLost
 	// LogGone is a lost log that does not come back.
 	LogGone
+	// LogDamaged is a log that a running broker gives up. It is like LogGone, but changes nothing unless another replica leads with all
+	// committed records. A new leader epoch begins, so that earlier fetches cannot bring the replica back into the ISR.
+	LogDamaged
 )
 
 // ReportLogs tells the cluster what this broker has found of its logs. A replica without its whole log leaves the ISR and the ELR, and cannot
@@ -49,6 +52,10 @@ func (c *Controller) ReportLogs(ctx context.Context, found func(t *metadata.Topi
 			change.returned = []int32{me}
 		case state == LogWhole || state == LogUnknown:
 			return p, false
+		case state == LogDamaged:
+			change.lostLog, change.remains, change.reelect = []int32{me}, remains, true
+			next, changed := changePartition(p, change)
+			return next, changed && next.Leader != me && slices.Contains(slices.Concat(p.ISR, p.ELR), next.Leader)
 		default:
 			change.lostLog, change.awaits, change.insists, change.remains = []int32{me}, state != LogGone, state == LogAway, remains
 		}
@@ -68,6 +75,22 @@ func (c *Controller) ReportLostLogs(ctx context.Context, lost func(t *metadata.T
 		}
 		return LogUnknown, false
 	})
+}
+
+// HandOver lets another member of the ISR lead a partition, if this broker still leads it. It returns when the Image shows the result.
+func (c *Controller) HandOver(ctx context.Context, topic [16]byte, partition, to int32) error {
+	_, rev, err := c.updateLedPartitions(ctx, func(img *metadata.Image, t *metadata.Topic, n int32) (metadata.PartitionState, bool) {
+		p := t.Partitions[n]
+		if t.ID != topic || n != partition || !slices.Contains(p.ISR, to) || !img.Healthy(to) {
+			return p, false
+		}
+		next, changed := changePartition(p, partitionChange{eligible: func(id int32) bool { return id == to }, minInsync: minInsync(img, t)})
+		return next, changed && next.Leader == to
+	})
+	if err == nil {
+		_, err = c.WaitRevision(ctx, rev)
+	}
+	return err
 }
 
 // compares reports whether all brokers of a partition offer their logs. A broker that registers its directories does.

@@ -21,7 +21,7 @@ var allowed = map[string][]string{
 	"":                         {"cli"},
 	"cli":                      {"broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/internal/clientfile", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/units", "internal/version", "logstore/vfs", "security/jaas"}, // cli opens the store for the broker. A temporary broker never syncs its files
 	"cli/container":            {"broker/config", "broker/kafkadir", "security/certs", "security/jaas", "security/sasl"},                                                                                                                                                                                                                                                                                                                  // kafkadir reads the node id of existing data
-	"broker":                   {"broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota"},
+	"broker":                   {"broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/mend", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota"},
 	"compat/security":          {"compat/broker", "compat/kafka", "compat/report", "integration/process"},
 	"cli/secure":               {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "internal/atomicfile", "logstore/vfs", "security/certs", "security/jaas", "security/sasl"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
 	"cli/access":               {"admin", "cli/call", "cli/internal/clientfile", "cli/terminal", "internal/units", "security/acl"},
@@ -55,7 +55,7 @@ var allowed = map[string][]string{
 	"broker/config/provider":   {"broker/config"}, // apart from config, which reads no files: only cli may resolve placeholders
 	"broker/network":           {},
 	"broker/fetcher":           {"broker/config", "broker/peer", "broker/replica", "broker/throttle", "controller/metadata"},                                                                                                                                                                                                       // fetcher copies records from leaders to followers: the package replica has the followers, metadata names the leaders, and peer has the connections; config declares the property that throttles a follower
-	"broker/search":            {"broker/internal/committed", "broker/replica", "logstore", "protocol/batch", "schema", "schema/codec"},                                                                                                                                                                                            // search reads the batches of partitions like a consumer
+	"broker/search":            {"broker/internal/committed", "broker/internal/readable", "broker/replica", "logstore", "protocol/batch", "schema", "schema/codec"},                                                                                                                                                                // search reads the batches of partitions like a consumer
 	"broker/share":             {},                                                                                                                                                                                                                                                                                                 // share owns the rules by which the members of a share group get records; it uses no logs and no clock
 	"broker/share/state":       {"broker/share", "protocol/batch"},                                                                                                                                                                                                                                                                 // state owns the state of share partitions, and the format of the records that store it; it uses no logs and no clock
 	"broker/share/deadletter":  {"broker/replica", "broker/share", "protocol/batch"},                                                                                                                                                                                                                                               // deadletter copies records from the log to the dead letter topic
@@ -165,9 +165,9 @@ var allowed = map[string][]string{
 	"logstore/vfs":        {"internal/atomicfile"},
 
 	"logstore/internal/manifest": {"logstore/epoch"},
-	"protocol":            {"internal/wire"},
-	"protocol/batch":      {},
-	"protocol/layoutgen":  {}, // layoutgen runs in go generate
+	"protocol":                   {"internal/wire"},
+	"protocol/batch":             {},
+	"protocol/layoutgen":         {}, // layoutgen runs in go generate
 
 	// Tools and tests that run Blumfeld as a process do not import the packages of the
 	// broker. The only exception is protocol/batch.
@@ -214,6 +214,10 @@ var allowed = map[string][]string{
 	// bubble configures the package broker, like cli, with a network, a store and disks in memory.
 	"integration/cluster/bubble": {"broker", "broker/config", "broker/network", "controller/store", "integration/cluster", "integration/memnet", "logstore/vfs"},
 	"integration/commands":       {},
+
+	// mend repairs damaged logs. readable finds the damage, also for search.
+	"broker/internal/mend":     {"broker/internal/readable", "broker/peer", "broker/replica", "controller", "controller/metadata", "internal/private", "internal/verdict", "logstore"},
+	"broker/internal/readable": {"logstore", "protocol/batch"},
 
 	// verdict judges the facts that admin reads. survey adds what each broker finds in its selfcheck.
 	"internal/verdict/survey":   {"admin", "internal/private", "internal/verdict"},

@@ -24,6 +24,7 @@ func operations() map[private.Op]operation {
 	return map[private.Op]operation{
 		private.ReadSchemas:  {0, 0, fromFollower},
 		private.CompareStray: {0, 0, fromFollower},
+		private.CheckLog:     {0, 0, fromFollower},
 		private.ListStrays:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }},
 		private.DeleteStrays: {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Alter, acl.Cluster()) }},
 		private.WriteSchemas: {0, 0, forVisitor},

@@ -44,10 +44,16 @@ type Dirs struct {
 	disks     []*diskwatch.Disk // for each of All
 	behind    []*writebehind.Disk
 	failed    chan struct{} // gets an element when a directory fails
+	damaged   chan struct{}
 }
 
 // New returns Dirs that are not open yet. A node that is only a controller never opens them.
-func New(o Options) *Dirs { return &Dirs{opts: o, failed: make(chan struct{}, 1)} }
+func New(o Options) *Dirs {
+	return &Dirs{opts: o, failed: make(chan struct{}, 1), damaged: make(chan struct{}, 1)}
+}
+
+// Damaged returns a channel that gets an element when the Damage of a log has changed.
+func (d *Dirs) Damaged() <-chan struct{} { return d.damaged }
 
 // Open opens the directories with one of two functions. logstore.OpenDir returns an error for a directory that does not work.
 // logstore.OpenDirOrOffline returns such a directory as offline. The caller must call Close, even after an error.
@@ -70,6 +76,12 @@ func (d *Dirs) Open(open func(vfs.FS, string, logstore.DirOptions) (*logstore.Di
 			Now:                    d.opts.Now,
 			Logger:                 d.opts.Logger,
 			Slept:                  d.opts.Slept,
+			Damaged: func(*logstore.Log) {
+				select {
+				case d.damaged <- struct{}{}:
+				default:
+				}
+			},
 			Offline: func(error) {
 				select {
 				case d.failed <- struct{}{}:

@@ -41,7 +41,7 @@ func (p *Partition) NextFetch() (next Position, ok bool) {
 	p.following.Lock()
 	defer p.following.Unlock()
 	s := p.State()
-	if p.checkFollows(s.LeaderEpoch) != nil || p.Log().Dir().Offline() != nil {
+	if p.checkFollows(s.LeaderEpoch) != nil || p.Log().Dir().Offline() != nil || p.silent(s.LeaderEpoch) {
 		return Position{}, false
 	}
 	next = Position{LastEpoch: -1, LeaderEpoch: s.LeaderEpoch}

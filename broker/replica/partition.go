@@ -27,7 +27,8 @@ type Partition struct {
 	following sync.Mutex
 	// unforkedIn is the leader epoch in which compareLast has succeeded. `following` guards it.
 	unforkedIn int32
-	agreement  agreement // `following` guards it
+	silentFrom atomic.Int32 // a leader epoch, or 0; see Set.Renew
+	agreement  agreement    // `following` guards it
 
 	// mu guards the role. Appends and fetches hold its read lock. So a change of leader waits for them, and no append
 	// or fetch runs in an old epoch.

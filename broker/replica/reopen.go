@@ -9,6 +9,11 @@ func (s *Set) Reopen() {
 	}
 	s.applyMu.Lock()
 	defer s.applyMu.Unlock()
+	s.reopenLocked(logstore.IsTransient)
+}
+
+// reopenLocked opens the logs that are closed for some reasons. The caller holds applyMu.
+func (s *Set) reopenLocked(because func(error) bool) {
 	image := s.Image()
 	var work []opening
 	for t := range image.Topics() {
@@ -16,7 +21,7 @@ func (s *Set) Reopen() {
 		h := s.topics[t.Name]
 		s.mu.RUnlock()
 		for _, o := range s.plan(image, t, h) {
-			if logstore.IsTransient(h.failed[o.partition]) {
+			if because(h.failed[o.partition]) {
 				work = append(work, o)
 			}
 		}

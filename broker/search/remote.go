@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"blumfeld/broker/internal/readable"
 	"blumfeld/protocol/batch"
 )
 
@@ -75,7 +76,7 @@ func (w *worker) searchRemote(ctx context.Context, span *remoteSpan, c *chunk) e
 		batches, err := span.Read(ctx, at)
 		if errors.Is(err, kerr.CorruptMessage) {
 			w.result.unreadable++
-			at, err = afterDamage(at, c.end, func(offset int64) error {
+			at, err = readable.After(at, c.end, func(offset int64) error {
 				_, err := span.Read(ctx, offset)
 				return err
 			})

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/broker/internal/committed"
+	"blumfeld/broker/internal/readable"
 	"blumfeld/broker/replica"
 	"blumfeld/logstore"
 	"blumfeld/protocol/batch"
@@ -96,7 +97,7 @@ func (w *worker) search(ctx context.Context, c *chunk) error {
 		aborted, err := w.read(ctx, c.p, at)
 		if errors.Is(err, kerr.CorruptMessage) {
 			w.result.unreadable++
-			at, err = afterDamage(at, c.end, func(offset int64) error {
+			at, err = readable.After(at, c.end, func(offset int64) error {
 				_, err := w.read(ctx, c.p, offset)
 				return err
 			})

@@ -1,0 +1,19 @@
+package broker
+
+import (
+	"blumfeld/broker/api"
+	"blumfeld/broker/internal/mend"
+	"blumfeld/broker/settings"
+	"blumfeld/internal/private"
+)
+
+// addMender serves the checks of logs, and adds the damaged ones to the broker's report.
+func (n *node) addMender(deps *api.Deps, live *settings.Live) *mend.Mender {
+	m := mend.New(mend.Options{
+		NodeID: deps.NodeID, Set: deps.Partitions, Controller: n.controller, Settings: live.Topic, Connect: n.cluster.Peers().Broker,
+		Damaged: n.dirs.Damaged(), Logger: n.Logger,
+	})
+	deps.Operations[private.CheckLog] = m.Serve
+	n.self.Checks = append(n.self.Checks, m.AddFindings)
+	return m
+}
