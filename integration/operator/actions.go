@@ -95,6 +95,12 @@ func actions() []action {
 			pick: func(p *plan) bool { return p.one(except(p.members, p.copied...)) && p.into(&p.copied) }},
 		{usage: "put-back NODE", weight: 6, do: each((*world).putBack),
 			pick: func(p *plan) bool { return p.harm(p.copied) && p.outOf(&p.copied, &p.down) }},
+		// A bit flips in the node's logs of the topic, and a consumer meets it.
+		{usage: "rot TOPIC NODE", weight: 4, do: (*world).rot,
+			pick: func(p *plan) bool {
+				return len(p.members) > 1 && len(p.down)+len(p.faulty)+p.harmed == 0 &&
+					p.topic(append([]string{compacted, transacted, offsets, schemas}, p.topics...)...) && p.one(p.members) && set(&p.due, true)
+			}},
 		// A copy of the disk runs on another machine until the next check. A drill first gives it recover-quorum.
 		{usage: "clone NODE", weight: 1, do: each(func(w *world, n *node) error { return w.clone(n, false) }),
 			pick: func(p *plan) bool { return len(p.members) > 1 && p.harm(p.up()) }},
