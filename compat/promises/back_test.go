@@ -1,0 +1,152 @@
+//go:build history
+
+package promises
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/integration/process"
+	"blumfeld/integration/wait"
+	"blumfeld/internal/listoffsets"
+)
+
+// TestWayBack lets the released program and today's take turns on one log directory.
+func TestWayBack(t *testing.T) {
+	released, today := commits["released"].binary, today.binary
+
+	t.Run("two nodes before the format rises", func(t *testing.T) {
+		l := startLedger(t, heldBack(t))
+		for _, endOld := range []func(...int) error{l.Stop, l.Kill} {
+			for _, endNew := range []func(...int) error{l.Stop, l.Kill} {
+				l.replace(endOld, today)
+				l.change()
+				l.replace(endNew, released)
+				l.change()
+			}
+		}
+		l.replace(l.Kill, today)
+		l.raiseFormat()
+		l.change()
+		l.replace(l.Kill, today)
+	})
+
+	t.Run("two nodes keep known losses", func(t *testing.T) {
+		l := startLedger(t, heldBack(t))
+		l.create("short")
+		l.replace(l.Stop, today)
+		l.create("gone")
+		l.create("late")
+		lose := func(topic, program string, harm func() error) {
+			check(t, l.Stop(0))
+			check(t, harm())
+			delete(l.want, topic)
+			l.resume(program)
+			l.wantOffline(topic)
+		}
+		lose("short", today, func() error { return os.Truncate(l.file("short-0/00000000000000000000.log"), 0) })
+		l.replace(l.Kill, released)
+		l.wantOffline("short")
+		l.replace(l.Stop, today)
+		lose("gone", released, func() error { return os.RemoveAll(l.file("gone-0")) })
+		l.replace(l.Kill, today)
+		l.wantOffline("short", "gone")
+		l.raiseFormat()
+		lose("late", today, func() error { return os.RemoveAll(l.file("late-0")) })
+		check(t, l.Kill(0))
+		l.wantRefusal(0, released)
+		l.resume(today)
+		l.wantOffline("short", "gone", "late")
+
+		check(t, l.Stop(0))
+		if out := l.onNode(today, "accept-loss"); !strings.Contains(out, "in 3 partition(s)") {
+			t.Fatalf("accept-loss prints:\n%s", out)
+		}
+		l.resume(today)
+		l.awaitInSync(l.cl)
+	})
+
+	t.Run("a refused start does no harm", func(t *testing.T) {
+		l := startLedger(t, alone(t))
+		l.replace(l.Stop, today)
+		for _, end := range []func(...int) error{l.Kill, l.Stop} {
+			l.change()
+			check(t, end(0))
+			l.wantRefusal(0, released)
+			l.resume(today)
+		}
+	})
+
+	t.Run("with a backup from before the update", func(t *testing.T) {
+		l := startLedger(t, alone(t))
+		backup := filepath.Join(t.TempDir(), "backup")
+		for _, end := range []func(...int) error{l.Stop, l.Stop, l.Kill} {
+			l.onNode(released, "backup", backup)
+			l.replace(end, today)
+			l.changeRecords() // the released program restores no backup with an earlier topic of the same name
+			check(t, l.Stop(0))
+			check(t, os.RemoveAll(l.file("__cluster_metadata-0"))) // the released program has no --replace
+			l.onNode(released, "restore", backup)
+			l.resume(released)
+			l.change()
+		}
+
+		check(t, l.Kill(0))
+		l.onNode(today, "restore", "--replace", backup)
+		l.wantRefusal(0, released)
+		l.resume(today)
+	})
+}
+
+// raiseFormat updates the controller of heldBack.
+func (l *ledger) raiseFormat() {
+	check(l.t, l.Stop(1))
+	l.Options[1].Binary = today.binary
+	check(l.t, l.Start(l.t.Context(), 1))
+	l.awaitFormat()
+}
+
+func (l *ledger) wantOffline(topics ...string) {
+	l.t.Helper()
+	for _, topic := range topics {
+		wait.Until(l.t, "the report of the loss in the topic "+topic, func() bool { return l.reportsLoss(topic) })
+		out := must(listoffsets.Add(nil, topic, 0, listoffsets.Latest).RequestWith(limited(l.t), l.cl.SeedBrokers()[0]))(l.t)
+		if listoffsets.Answers(out)[0].ErrorCode == 0 {
+			l.t.Fatalf("the topic %s serves without its records", topic)
+		}
+	}
+}
+
+// TestJoin lets each version join the other one.
+func TestJoin(t *testing.T) {
+	released := commits["released"].binary
+
+	t.Run("nodes of both versions before the format rises", func(t *testing.T) {
+		options := must(process.Joined(released, t.TempDir(), 4))(t)
+		options[1].Binary = today.binary
+		n := startNodes(t, options[:3])
+		options[3].Join = options[1].Addr()
+		check(t, process.ForTest(t, options[3]).Start(t.Context(), 0))
+		cl := n.client()
+		wait.For(t, func() error {
+			_, err := kmsg.NewPtrMetadataRequest().RequestWith(limited(t), cl.Broker(4))
+			return err
+		})
+	})
+
+	t.Run("a newcomer that cannot read the format", func(t *testing.T) {
+		options := must(process.Joined(today.binary, t.TempDir(), 2))(t)
+		n := startNodes(t, options[:1])
+		check(t, n.WriteToken(t.Context(), 0))
+		old := options[1]
+		old.Binary = released
+		if exit := must(process.Run(limited(t), old))(t); exit.Code == 0 || !strings.Contains(exit.Stderr, "give it the version of the other nodes") {
+			t.Fatalf("exit code %d, want a refusal before the node is a member\n%s", exit.Code, exit.Stderr)
+		}
+		check(t, process.ForTest(t, options[1]).Start(t.Context(), 0))
+	})
+}
