@@ -12,9 +12,16 @@ import (
 // The search works as in Kafka. It takes the first segment that has such a timestamp. In this segment, it starts from
 // the last entry of the time index that is before `ms`, and reads batch headers until a batch has such a timestamp.
 // Then it reads the records of this batch. If these records are below the log start, the search continues after them.
+//
+// It is no use of the log, because charts and monitors search all logs again and again.
 func (l *Log) OffsetForTimestamp(ms int64) (TimestampOffset, bool, error) {
-	if err := l.use(); err != nil {
-		return TimestampOffset{}, false, err
+	if !l.hold() {
+		if found, ok, err := l.lookUpAsleep(ms); err == nil {
+			return found, ok, nil
+		}
+		if err := l.use(); err != nil {
+			return TimestampOffset{}, false, err
+		}
 	}
 	defer l.release()
 	for {

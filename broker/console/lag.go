@@ -97,6 +97,9 @@ type position struct {
 // at these times. An offset is -1 if there was no commit yet, or if the last commit was too old to be found; see nearbyCommits.
 func (c *client) positions(ctx context.Context, p *partition, ends []int64) (map[position][]int64, error) {
 	found := make(map[position][]int64)
+	if len(ends) == 0 || ends[0] == ends[len(ends)-1] {
+		return found, nil // no offset has changed, and a read would load an idle log
+	}
 	r := &reader{client: c, partition: p, most: nearbyCommits, limit: maxCommit, from: p.Start, to: p.End}
 	for i, end := range ends {
 		for len(r.ready) > 0 || r.from < end {

@@ -12,7 +12,7 @@ import (
 type replicas struct {
 	all                                []*replica.Partition
 	leaders, underReplicated, underMin int
-	cleaningDue, uncleanable           int
+	loaded, cleaningDue, uncleanable   int
 	topics                             map[string]*replica.Traffic
 	topicSizes                         map[string]int64
 	followers                          map[int32]followerLag
@@ -31,6 +31,9 @@ func (m Collector) readReplicas() replicas {
 	}
 	for _, p := range r.all {
 		r.topicSizes[p.Topic()] += p.Log().Size()
+		if !p.Log().Asleep() {
+			r.loaded++
+		}
 		if due, impossible := p.Log().Cleaning(); due {
 			r.cleaningDue++
 		} else if impossible {
@@ -80,6 +83,8 @@ func partitionFamilies() []family {
 
 		gauge("replicas", "Replicas on this broker.",
 			func(s *snapshot) int { return len(s.all) }),
+		gauge("loaded_logs", "Replicas whose segments and producers are in memory. A log drops them one to two minutes after its last use.",
+			func(s *snapshot) int { return s.loaded }),
 		gauge("leaders", "Partitions that this broker leads.",
 			func(s *snapshot) int { return s.leaders }),
 		whileCurrent(gauge("under_replicated_partitions", "Partitions that this broker leads and whose ISR lacks a replica.",
