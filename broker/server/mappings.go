@@ -7,17 +7,17 @@ import (
 )
 
 const (
-	// spareBytes limits the mapped memory that waits for another request, and spareTime is the longest wait.
+	// spareBytes limits the mapped memory that waits for another request. It is freed after spareTime without a large request.
 	spareBytes = 16 << 20
 	spareTime  = time.Second
 )
 
-// mappings uses the buffers of large frames again. The kernel zeroes each new page, which costs a quarter of the CPU time of a large produce.
+// mappings uses the buffers of large frames again. The kernel zeroes each new page, which costs up to a quarter of the CPU time of a large produce.
 type mappings struct {
 	mu    sync.Mutex
 	spare [][]byte
 	bytes int         // of `spare`
-	timer *time.Timer // calls `free`; nil if no call is due
+	timer *time.Timer // calls `free`
 }
 
 // get returns `size` bytes of any content. A spare buffer fits only if a new one would be as large, so that no request holds more than it has reserved.
@@ -34,18 +34,20 @@ func (m *mappings) get(size int) ([]byte, error) {
 	return mapMemory(size)
 }
 
-// put takes back a buffer that `get` returned.
+// put takes back a buffer that `get` returned. The oldest spare buffers make room for it.
 func (m *mappings) put(p []byte) {
-	m.mu.Lock()
-	if m.bytes+cap(p) > spareBytes {
-		m.mu.Unlock()
+	if cap(p) > spareBytes {
 		unmapMemory(p)
 		return
 	}
+	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.spare, m.bytes = append(m.spare, p), m.bytes+cap(p)
+	m.shrink(spareBytes)
 	if m.timer == nil {
 		m.timer = time.AfterFunc(spareTime, m.free)
+	} else {
+		m.timer.Reset(spareTime)
 	}
 }
 
@@ -56,8 +58,14 @@ func (m *mappings) free() {
 	if m.timer != nil {
 		m.timer.Stop()
 	}
-	for _, p := range m.spare {
-		unmapMemory(p)
+	m.shrink(0)
+}
+
+// shrink frees the oldest spare buffers until at most `limit` bytes are left. The caller holds mu.
+func (m *mappings) shrink(limit int) {
+	for m.bytes > limit {
+		m.bytes -= cap(m.spare[0])
+		unmapMemory(m.spare[0])
+		m.spare = slices.Delete(m.spare, 0, 1)
 	}
-	m.spare, m.bytes, m.timer = nil, 0, nil
 }

@@ -31,8 +31,14 @@ func TestSpareMappings(t *testing.T) {
 			m.put(get("a frame beside it", 2*hugePage, false))
 			m.put(held)
 			for range 2 {
-				m.put(get("a frame beyond the limit", spareBytes, false))
+				m.put(get("a frame beyond the limit", spareBytes+1, false))
 			}
+			for range 3 {
+				wait.Pass(spareTime / 2)
+				m.put(get("a steady stream", hugePage, true))
+			}
+			m.put(get("a frame that displaces all others", spareBytes, false))
+			m.put(get("a frame after it", 2*hugePage, false))
 			wait.Pass(2 * spareTime)
 		}
 	})
