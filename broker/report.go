@@ -35,7 +35,9 @@ func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
 // readiness says whether this node can serve clients. A missing majority is never the cause by itself, but it is why a cause does not end.
 func (n *node) readiness() verdict.Readiness {
 	r := verdict.Readiness{Node: settings.NodeID(n.Values), Starting: n.ready.started.Load() == nil, NoVote: n.noVote.Load()}
-	r.Joined = n.keyring != nil && n.keyring.Joined()
+	if r.Joined = n.keyring != nil && n.keyring.Joined(); r.Joined {
+		r.KeysSince = n.keyring.Since().Unix()
+	}
 	if !r.Starting {
 		j, joinable := n.cluster.(*cluster.Joinable)
 		r.NoVote = joinable && j.AwaitsVote()

@@ -56,6 +56,9 @@ func OpenKeyring(f Folder, now func() time.Time) (*Keyring, error) {
 // Joined reports whether this node has become a member of a joined cluster.
 func (k *Keyring) Joined() bool { return k.standing.Load() != nil }
 
+// Since returns the time from which the authority is valid. The node must have joined.
+func (k *Keyring) Since() time.Time { return k.authority().NotBefore }
+
 // Expects reports whether other nodes can have a reason to connect.
 func (k *Keyring) Expects() bool { return k.Joined() || k.Signs() }
 

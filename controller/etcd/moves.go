@@ -206,6 +206,11 @@ func (p *peers) learnMoves(ctx context.Context, hints []string) (voters []Voter,
 		return nil, "neither the address on its disk nor a configured address leads to this node", nil
 	}
 	if len(found) <= len(voters)/2 {
+		for i, a := range answers { // a cluster that expects this node at this very address is no stranger
+			if id.ledElsewhere(a) && voterOf(a.Located, p.nodeID).PeerURL == found[p.nodeID] {
+				return nil, "", p.errForeign(Voter{a.NodeID, urls[i]})
+			}
+		}
 		return nil, fmt.Sprintf("this voter has a new address, and has found only %d of %d voters", len(found), len(voters)), nil
 	}
 	for i, v := range voters {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"blumfeld/integration/wait"
@@ -216,4 +217,32 @@ func TestOnlyVoterGetsSecond(t *testing.T) {
 	c.begin(1)()
 	c.expect(1, "k=v")
 	c.expect(2, "k=v")
+}
+
+// TestForeignDiskHasOldAddresses puts back a copy from before a restore, after which all voters have moved.
+func TestForeignDiskHasOldAddresses(t *testing.T) {
+	t.Parallel()
+	old, c := startCalmCluster(t), newTestCluster(t, 3)
+	var servers []string
+	for _, v := range c.voters {
+		old.kill(v.NodeID)
+		servers = append(servers, strings.TrimPrefix(v.PeerURL, "http://"))
+	}
+	var formed atomic.Value // only empty log directories can form a cluster
+	formed.Store("")
+	for _, n := range c.nodes {
+		n.opts.ClusterID = func() string { return formed.Load().(string) }
+	}
+	c.calm().kill(3)
+	formed.Store("K")
+	opts := c.nodes[3].opts
+	opts.Dir = old.nodes[3].opts.Dir
+	refuses(t, opts, "reset-metadata --replace")
+
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
+	defer cancel()
+	_, err := LearnVoters(ctx, LearnOptions{Dir: opts.Dir, NodeID: 3, Servers: servers, ServePeers: opts.ServePeers})
+	if err == nil || !strings.Contains(err.Error(), "reset-metadata --replace") {
+		t.Errorf("with bootstrap servers the error is %v", err)
+	}
 }

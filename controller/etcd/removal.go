@@ -80,15 +80,40 @@ func (s *Store) checkCluster(ctx context.Context) error {
 			continue
 		}
 		if a.Origin.Cluster != me.Origin.Cluster {
-			return fmt.Errorf("metadata store: the directory %s belongs to another cluster than the running voter %s; "+
-				"if it is a copy from before a restore, run `blumfeld reset-metadata --replace`", p.dir, v)
+			return p.errForeign(v)
 		}
 		var removed bool
 		if p.call(ctx, askTimeout, v.PeerURL+removedPath+s.server.MemberID().String(), nil, &removed) == nil && removed {
 			return s.errRemoved()
 		}
 	}
+	return p.checkHints(ctx, answers)
+}
+
+// checkHints refuses this disk if a silent voter runs at its configured address, with restored metadata. An outdated hint can lead to
+// any cluster, so the cluster id of the logs must agree.
+func (p *peers) checkHints(ctx context.Context, heard map[int32]answer) error {
+	if !p.hasOtherHints() {
+		return nil
+	}
+	me := p.self()
+	for id, a := range p.survey(ctx, p.configured) {
+		// isReplaced judges a successor.
+		if me.ledElsewhere(a) && !a.replaces(&me.identity) && a.ClusterID == me.ClusterID && !me.sameCluster(heard[id]) {
+			return p.errForeign(voterOf(p.configured, id))
+		}
+	}
 	return nil
+}
+
+// ledElsewhere reports whether an answer comes from a working cluster that is not the one of this disk.
+func (id *identity) ledElsewhere(a answer) bool {
+	return a.HasLeader && a.Origin != nil && !id.sameCluster(a)
+}
+
+func (p *peers) errForeign(other Voter) error {
+	return fmt.Errorf("metadata store: the directory %s belongs to another cluster than the running voter %s; "+
+		"if it is a copy from before a restore, run `blumfeld reset-metadata --replace`", p.dir, other)
 }
 
 func (m *running) serveRemoved(w http.ResponseWriter, r *http.Request) {

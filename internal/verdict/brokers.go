@@ -54,6 +54,9 @@ func (j *judge) unready() {
 	advice := "It serves when this cause has ended. See its log."
 	for _, id := range slices.Sorted(maps.Keys(j.Unready)) {
 		r := j.Unready[id]
+		if j.beforeRestore(id) {
+			r.Reason = "its disk is from before a restore, so its metadata does not count"
+		}
 		subjects = append(subjects, fmt.Sprintf("node %d (%s)", id, r.Reason))
 		if waits := len(r.Voters) > 0; waits && !j.Stale() || !waits && !r.Starting {
 			commands = append(commands, Repair(id))

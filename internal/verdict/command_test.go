@@ -79,6 +79,8 @@ func TestAdviceWithoutMajority(t *testing.T) {
 	type nodes = map[int32]Readiness
 	empty, member := Readiness{Empty: true}, Readiness{Empty: true, Joined: true}
 	learner, fresh := Readiness{NoVote: true, Joined: true}, Readiness{NoVote: true, Joined: true, Empty: true}
+	before, after := Readiness{Starting: true, Joined: true, KeysSince: 1}, Readiness{Starting: true, Joined: true, KeysSince: 2} // a restore
+	serving := Readiness{Joined: true, KeysSince: 2}
 	for name, tt := range map[string]struct {
 		voters  int32
 		running nodes
@@ -96,11 +98,15 @@ func TestAdviceWithoutMajority(t *testing.T) {
 		"a new cluster":          {3, nodes{1: empty, 2: empty}, "start 3"},
 		"the only voter is down": {1, nodes{2: member}, "start 1; [recover] on 2 without [1]"},
 		"the only voter pauses":  {1, nodes{1: empty, 2: member}, "repair 1; [recover] on 2 without [1]"},
+		"the only voter is old":  {1, nodes{1: before, 2: serving}, "repair 1; [recover] on 2 without [1]"},
+		"old and stopped":        {3, nodes{1: before, 2: after}, "start 3; repair 1; [recover-quorum 2] on 2 without [1 3]"},
+		"one of three is old":    {3, nodes{1: before, 2: after, 3: serving}, "repair 2; repair 3"},
+		"a restored copy waits":  {1, nodes{1: before, 2: {Joined: true, KeysSince: 1}, 3: after}, "repair 1"},
 		"only a broker":          {1, nodes{2: empty}, "start 1"},
 	} {
 		f := Facts{Health: &admin.Health{Layout: new(admin.Layout), Quorum: &admin.Quorum{Leader: -1}}, Unready: nodes{}, Reports: map[int32]Report{}}
 		for id, r := range tt.running {
-			if r.NoVote && r.Joined { // it serves
+			if r.Joined && !r.Starting && (r.NoVote || !r.Empty) { // it serves
 				f.Reports[id] = Report{Readiness: r, Controller: -1}
 			} else {
 				f.Unready[id] = r

@@ -26,17 +26,18 @@ func (j *judge) majority() {
 	if !j.Stale() {
 		return
 	}
-	noVote := func(id int32) bool { return j.Reports[id].NoVote || j.Unready[id].NoVote }
+	noVote := func(id int32) bool { return j.Reports[id].NoVote || j.Unready[id].NoVote && !j.beforeRestore(id) }
+	noMetadata := func(id int32) bool { return j.Reports[id].Empty || j.Unready[id].Empty || j.beforeRestore(id) }
 	// A new voter soon gets the metadata and its vote, unless those that can give them are lost.
 	growing := leads || !slices.ContainsFunc(j.Quorum.Voters, func(v admin.Voter) bool {
-		return !noVote(v.ID) && (j.Unready[v.ID].Empty || v.Missing && !j.runs(v.ID))
+		return !noVote(v.ID) && (noMetadata(v.ID) || v.Missing && !j.runs(v.ID))
 	})
 	var all, running, empty, stopped []int32
 	for _, v := range j.Quorum.Voters {
 		switch all = append(all, v.ID); {
 		case noVote(v.ID) && growing:
 			running = append(running, v.ID)
-		case j.Unready[v.ID].Empty || j.Reports[v.ID].Empty: // only a majority can give it a vote again
+		case noMetadata(v.ID): // only a majority can give it a vote again
 			empty = append(empty, v.ID)
 		case !v.Missing || j.runs(v.ID):
 			running = append(running, v.ID)
@@ -83,7 +84,7 @@ func (j *judge) majority() {
 func (j *judge) members() []int32 {
 	ids := slices.AppendSeq(slices.Collect(maps.Keys(j.Reports)), maps.Keys(j.Unready))
 	slices.Sort(ids)
-	return only(slices.Compact(ids), func(id int32) bool { return j.Reports[id].Joined || j.Unready[id].Joined })
+	return only(slices.Compact(ids), func(id int32) bool { return j.Reports[id].Joined || j.Unready[id].Joined && !j.beforeRestore(id) })
 }
 
 // controllers judges the voters that the active controller does not hear from.

@@ -26,6 +26,8 @@ type Readiness struct {
 	Joined   bool    `json:"joined,omitempty"`
 	Empty    bool    `json:"no_metadata,omitempty"` // its disk lacks the metadata of its cluster, and it has not reached it, or has NoVote
 	NoVote   bool    `json:"no_vote,omitempty"`     // it is listed as a voter, but only a leader can give it its vote
+
+	KeysSince int64 `json:"keys_since,omitempty"` // Unix time from which the keys of its joined cluster are valid; a restore makes new ones
 }
 
 // EmptyController reports whether the node waits for the metadata, and its properties list it as a controller.
@@ -79,6 +81,24 @@ func (f Facts) joined() bool {
 		}
 	}
 	return f.Automatic // an older version tells no more than this default of a joined cluster
+}
+
+// beforeRestore reports whether a node cannot start, because the cluster has got new keys since the time of its disk. The brokers that are
+// up say which keys count, because a node that only waits can be a restored copy.
+func (f Facts) beforeRestore(id int32) bool {
+	var newest int64
+	for _, r := range f.Reports {
+		if r.ClusterID == f.ClusterID {
+			newest = max(newest, r.KeysSince)
+		}
+	}
+	if len(f.Reports) == 0 {
+		for _, r := range f.Unready {
+			newest = max(newest, r.KeysSince)
+		}
+	}
+	r := f.Unready[id]
+	return r.Starting && r.KeysSince != 0 && r.KeysSince < newest
 }
 
 func (f Facts) nodes(match func(*admin.Node) bool) (ids []int32) {

@@ -4,12 +4,15 @@ package bubble
 
 import (
 	"context"
+	"encoding/json"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"blumfeld/broker"
 	"blumfeld/integration/wait"
+	"blumfeld/internal/verdict"
 	"blumfeld/internal/verdict/survey"
 	"blumfeld/logstore/vfs"
 )
@@ -56,5 +59,31 @@ func TestStartingVoterSaysThatItHasNoVote(t *testing.T) {
 			f, _ := survey.Waiting(t.Context(), c.Dial, c.Addrs())
 			return f.Unready[3].NoVote
 		})
+	})
+}
+
+// The status tells a disk from before a restore by the age of its keys.
+func TestRebuiltClusterShowsNewerKeys(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := withOnlyReplica(t)
+		since := func(i int) int64 {
+			var r verdict.Readiness
+			_, page := c.readPage(i, "/readyz?json")
+			c.Check(json.Unmarshal([]byte(page), &r))
+			return r.KeysSince
+		}
+		old := since(1)
+		c.Killed(0, 1, 2)
+		c.running.Wait()
+		c.quorum.data.Close()
+		c.quorum = newQuorum(nil)
+		<-time.After(time.Minute)
+		c.recoverInto(0, c.quorum.data)
+		c.run(0)
+		c.invite(1, 0, c.token(0))
+		c.run(1)
+		if first, second := since(0), since(1); first != second || first <= old {
+			t.Errorf("the keys are from %d and %d, and were from %d", first, second, old)
+		}
 	})
 }
