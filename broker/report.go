@@ -40,7 +40,7 @@ func (n *node) readiness() verdict.Readiness {
 	}
 	if !r.Starting {
 		j, joinable := n.cluster.(*cluster.Joinable)
-		r.NoVote = joinable && j.AwaitsVote()
+		r.NoVote, r.OnlyVote = joinable && j.AwaitsVote(), joinable && j.VotesAlone()
 	}
 	c := n.following.Load()
 	r.Empty = (c == nil || r.NoVote) && n.HasVoter != nil && !n.HasVoter(logdirs.MetadataFolder(n.Values))

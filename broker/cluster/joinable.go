@@ -90,7 +90,7 @@ func (j *Joinable) OpenStore(ctx context.Context, dirsID func() string) (store.S
 	j.gate.Open()
 	err := j.seat.upkeep.CheckOriginal(ctx, j.opts.Join.Self)
 	if err == nil && j.keyring.OnlyVoter() {
-		err = j.seat.checkRivals(ctx, dirsID(), startDelay)
+		j.seat.later, err = j.seat.checkRivals(ctx, dirsID(), startDelay)
 	}
 	if err != nil {
 		return nil, errors.Join(err, j.seat.upkeep.SaveRival())
@@ -128,7 +128,9 @@ func (j *Joinable) StartController(ctx context.Context, clusterID string) (*cont
 	if j.Alone() && (j.opts.Join.Secret.Shared() || len(c.Image().AwaitedBrokers()) > 0) {
 		err = j.keyring.CreateAuthority()
 	} else if !j.Alone() {
-		err = j.settleAddress(ctx, c)
+		if err = join.CheckAdmitted(c.Image(), j.seat.later); err == nil {
+			err = j.settleAddress(ctx, c)
+		}
 	}
 	if err != nil {
 		c.Close()
@@ -341,6 +343,12 @@ func (j *Joinable) Ready() error {
 func (j *Joinable) AwaitsVote() bool {
 	voter := j.seat.voter.Load()
 	return !j.Alone() && j.seat.listed() && (voter == nil || !slices.Contains((*voter).Voting(), j.id))
+}
+
+// VotesAlone reports whether this node has the only vote, although more voters are listed.
+func (j *Joinable) VotesAlone() bool {
+	voter := j.seat.voter.Load()
+	return voter != nil && !j.keyring.OnlyVoter() && slices.Equal((*voter).Voting(), []int32{j.id})
 }
 
 // LeaveFailedLogs implements Node.

@@ -28,6 +28,7 @@ type seat struct {
 	dirsID   func() string
 	voter    atomic.Pointer[managedVoter] // nil while the store is not a voter
 	quorum   atomic.Uint64                // see accept
+	later    []join.Member                // see join.CheckAdmitted; only for the start
 	started  chan struct{}                // closed when the node has its controller and its server
 	telling  sync.Mutex                   // Store.SetVoters allows one caller; nobody else waits for it
 }
@@ -274,7 +275,7 @@ func (s *seat) announce(ctx context.Context) {
 	for backoff.Sleep(ctx, lookEvery) {
 		if s.keyring.OnlyVoter() && slices.ContainsFunc(s.keyring.Roster().Members, away) {
 			// A working node yields only to what it can verify.
-			switch err := s.checkRivals(ctx, s.controller.Image().ClusterID(), lookEvery); {
+			switch _, err := s.checkRivals(ctx, s.controller.Image().ClusterID(), lookEvery); {
 			case errors.Is(err, join.ErrRebuilt):
 				warning.Do(func() { s.opts.Logger.Error("a second cluster runs at the address of a member", "err", err) })
 			case err != nil:
@@ -292,7 +293,7 @@ func (s *seat) announce(ctx context.Context) {
 	}
 }
 
-func (s *seat) checkRivals(ctx context.Context, clusterID string, limit time.Duration) error {
+func (s *seat) checkRivals(ctx context.Context, clusterID string, limit time.Duration) ([]join.Member, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	return s.upkeep.CheckRivals(ctx, clusterID)

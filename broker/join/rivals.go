@@ -3,12 +3,14 @@ package join
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
 
 	"blumfeld/broker/network"
+	"blumfeld/controller/metadata"
 )
 
 // The only voter is its own majority, and so is each copy of its disk. So it asks the other members whom they follow, and its disk
@@ -18,12 +20,13 @@ import (
 var ErrRebuilt = errors.New("the cluster of this node has been rebuilt")
 
 // CheckRivals returns an error if another member follows a second process with this node's key, or else ErrRebuilt. It also takes
-// newer rosters, because this disk can be from before the cluster got more voters.
-func (u Upkeep) CheckRivals(ctx context.Context, clusterID string) error {
+// newer rosters, because this disk can be from before the cluster got more voters. `later` is for CheckAdmitted.
+func (u Upkeep) CheckRivals(ctx context.Context, clusterID string) (later []Member, _ error) {
 	k := u.Keyring
 	me, _ := k.Me()
 	all := k.Roster().Members
 	twins, rebuilt := make([]string, len(all)), make([]string, len(all))
+	later = make([]Member, len(all))
 	var asking sync.WaitGroup
 	for i, m := range all {
 		if m.NodeID == me.NodeID {
@@ -31,7 +34,9 @@ func (u Upkeep) CheckRivals(ctx context.Context, clusterID string) error {
 		}
 		asking.Go(func() {
 			out, _, err := exchange(ctx, u.Network, m.Address(), k.ClientTLS(members), request{Op: opRoster})
-			if errors.Is(err, errNoNode) {
+			if errors.Is(err, ErrNoMember) {
+				later[i] = u.laterMember(ctx, m.Address())
+			} else if errors.Is(err, errNoNode) {
 				stranger := Newcomer{ClusterID: clusterID, Network: u.Network, Now: k.now}
 				for _, g := range stranger.scout(ctx, []string{m.Address()}, func(greeting) bool { return true }) {
 					if g.succeeds(k.authority()) {
@@ -52,10 +57,37 @@ func (u Upkeep) CheckRivals(ctx context.Context, clusterID string) error {
 	}
 	asking.Wait()
 	if address := cmp.Or(twins...); address != "" {
-		return u.yield(address)
+		return nil, u.yield(address)
 	}
 	if address := cmp.Or(rebuilt...); address != "" {
-		return fmt.Errorf("%w at %s: start this node with --join and a token from there; if that was a mistake, stop that node", ErrRebuilt, address)
+		return nil, fmt.Errorf("%w at %s: start this node with --join and a token from there; if that was a mistake, stop that node", ErrRebuilt, address)
+	}
+	return slices.DeleteFunc(later, func(m Member) bool { return m == Member{} }), nil
+}
+
+// laterMember returns the node at an address if it has a certificate of this cluster, and a newer roster that lists it. Otherwise the
+// result is zero. A removed node could claim the same, so that roster is never taken.
+func (u Upkeep) laterMember(ctx context.Context, address string) (m Member) {
+	k := u.Keyring
+	settings := k.ClientTLS(members)
+	settings.VerifyConnection = func(state tls.ConnectionState) error {
+		return state.PeerCertificates[0].CheckSignatureFrom(k.authority())
+	}
+	out, other, err := exchange(ctx, u.Network, address, settings, request{Op: opRoster})
+	if err == nil && out.Roster != nil && out.Roster.Revision > k.Roster().Revision {
+		m, _ = out.Roster.byKey(keyOf(other.PublicKey))
+	}
+	return m
+}
+
+// CheckAdmitted refuses metadata that is older than the admission of a running member. That member would be locked out, and go on leading
+// its partitions. The roster on the disk cannot decide this, because a crash can leave it behind the metadata.
+func CheckAdmitted(image *metadata.Image, later []Member) error {
+	for _, m := range later {
+		if !rosterOf(image).has(m.Key) {
+			return fmt.Errorf("this disk is from before node %d at %s became a member: bring back the newest disk; "+
+				"if it is lost, stop all nodes, and run `blumfeld restore FILE` or `blumfeld recover` on node %[1]d", m.NodeID, printable(m.Address()))
+		}
 	}
 	return nil
 }

@@ -26,6 +26,7 @@ type Readiness struct {
 	Joined   bool    `json:"joined,omitempty"`
 	Empty    bool    `json:"no_metadata,omitempty"` // its disk lacks the metadata of its cluster, and it has not reached it, or has NoVote
 	NoVote   bool    `json:"no_vote,omitempty"`     // it is listed as a voter, but only a leader can give it its vote
+	OnlyVote bool    `json:"only_vote,omitempty"`   // the other listed voters have no vote yet, so it is a majority
 
 	KeysSince int64 `json:"keys_since,omitempty"` // Unix time from which the keys of its joined cluster are valid; a restore makes new ones
 }
@@ -55,7 +56,7 @@ type Leaderless struct {
 
 // Stale reports whether the broker that has described the partitions knows no active controller. Then nobody keeps this description true.
 func (f Facts) Stale() bool {
-	return f.Quorum != nil && (f.Quorum.Leader < 0 || 2*len(f.missingVoters()) >= len(f.Quorum.Voters))
+	return f.Quorum != nil && (f.Quorum.Leader < 0 || 2*len(f.missingVoters()) >= len(f.Quorum.Voters) && !f.Reports[f.Quorum.Leader].OnlyVote)
 }
 
 // changes reports whether the cluster is known to accept changes of its metadata.

@@ -3,6 +3,7 @@ package verdict
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -74,6 +75,22 @@ func TestJudge(t *testing.T) {
 		}
 		if v := Judge(Facts{Health: health}, now); short(v.Problems) != tt.problems || short(v.Notes) != tt.notes {
 			t.Errorf("case %d: problems %q and notes %q, want %q and %q", i, short(v.Problems), short(v.Notes), tt.problems, tt.notes)
+		}
+	}
+}
+
+// New voters get their votes in pairs. If one of them dies first, the old voter stays a majority.
+func TestGrowthWithDeadNewVoter(t *testing.T) {
+	h, p := healthy()
+	p.Replicas, p.ISR = p.Replicas[:2], p.ISR[:2]
+	h.Nodes[2].State, h.Quorum.Voters[1].Missing, h.Quorum.Voters[2].Missing = admin.Down, true, true
+	for only, want := range map[bool]string{true: "broker_down", false: "no_quorum"} {
+		f := Facts{Health: h, Reports: map[int32]Report{
+			1: {Readiness: Readiness{Node: 1, Joined: true, OnlyVote: only}, Controller: 1},
+			2: {Readiness: Readiness{Node: 2, Joined: true, NoVote: true}, Controller: 1},
+		}}
+		if first := Judge(f, time.Time{}).Problems[0]; first.Kind != want || strings.Contains(fmt.Sprint(first.Commands), "drain 3") != only {
+			t.Errorf("only vote %v: the first problem is %v, want %s", only, first, want)
 		}
 	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"blumfeld/controller/store"
 	"blumfeld/integration/wait"
+	"blumfeld/internal/atomicfile"
+	"blumfeld/logstore/vfs"
 )
 
 // copyVoter copies the disk and the metadata of the only voter. It must be stopped, also for putBack. The copy gets `more` revisions.
@@ -118,6 +120,29 @@ func TestForkedLogIsKept(t *testing.T) {
 		}
 		if !strings.Contains(c.strayBytes(0), "on the old word") {
 			t.Error("an acknowledged record is destroyed")
+		}
+	})
+}
+
+// The old copy would lock out the new disk of node 2, and both would lead.
+func TestOnlyVoterFromBeforeAReplacement(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := joinedNodes(t, 2)
+		c.Stop(0)
+		putBack := c.copyVoter(0)
+		const roster = dataDir + "/cluster/node.json"
+		unsaved := c.readFile(c.node[0].disk, roster)
+		c.run(0)
+		c.Kill(1)
+		c.node[1].disk = vfs.NewMem(nil)
+		c.run(1)
+		c.Stop(0)
+		c.Check(atomicfile.Replace(c.node[0].disk, roster, unsaved))
+		c.run(0) // an old roster alone is no old copy
+		c.Stop(0)
+		putBack()
+		for range 2 {
+			c.wantRefusal(0, "from before node 2")
 		}
 	})
 }
