@@ -156,6 +156,8 @@ func testOldCopyOfADirectory(t *testing.T) {
 		s.end(r)
 		swap()
 		s.startsWithout(dirs, lost, "has an old copy")
+		check(t, os.Remove(filepath.Join(two, "log-manifest")))
+		s.startsWithout(dirs, lost, "has an old copy")
 		s.acceptLoss(dirs, "t")
 		if got, want := s.start(dirs).dial().codes("t", lost), "produce 0 fetch 0 list 0"; got != want {
 			t.Errorf("after the acceptance the partition has the error codes %s, want %s", got, want)

@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,17 +47,10 @@ func (j *cleaning) run() error {
 	if err != nil {
 		return err
 	}
-	// A cleaning removes aborted records because of their marker, and the marker may be far above the cleaned part. A
-	// crash must not lose the marker of removed records, so flush the whole log first. The recovery point on disk must
-	// be above the cleaned part too. Then recovery begins with a producer snapshot above the cleaned part. With a
-	// snapshot below the cleaned part, recovery would have to read the removed batches to find the state of their
-	// producers.
-	if err := j.l.flushTo(j.l.logEnd.Load()); err != nil {
-		return err
-	}
-	if err := cmp.Or(j.l.markChanged(), j.l.dir.save(j.l)); err != nil {
-		return err
-	}
+	return j.l.withSwaps(func() error { return j.compact(dirty, all) })
+}
+
+func (j *cleaning) compact(dirty, all *compact.Txns) error {
 	m := compact.NewOffsetMap(j.o.DedupeBufferBytes, j.o.LoadFactor)
 	defer m.Free()
 	if err := j.indexKeys(m, dirty); err != nil {
@@ -98,6 +90,9 @@ func (j *cleaning) run() error {
 		j.stats.SegmentsAfter++
 	}
 	j.stats.Keyless = r.Keyless
+	j.l.flushMu.Lock()
+	defer j.l.flushMu.Unlock()
+	j.l.cleanedTo.Store(min(j.stats.To, j.l.truncatedTo)) // the log may have been truncated after the last swap
 	return nil
 }
 

@@ -86,9 +86,6 @@ rename t-0/00000000000000000004.index.deleted
 rename t-0/00000000000000000004.timeindex.deleted
 remove t-0/00000000000000000004.snapshot
 syncdir t-0
-write log-manifest
-sync log-manifest
-write log-manifest
 rename t-0/00000000000000000000.log
 rename t-0/00000000000000000000.index
 rename t-0/00000000000000000000.timeindex

@@ -157,10 +157,6 @@ func (c *Cleaner) Clean(ctx context.Context, l *Log, o CleanerConfig) (CleanStat
 		l.logger().Warn("the cleaned offset is outside the log: the whole log is treated as dirty",
 			"cleaned", l.cleanedTo.Load(), "start", plan.FirstDirty)
 	}
-	// Older records are removed because newer records replace them. So the newer records must be on disk first.
-	if err := l.flushTo(plan.Limit); err != nil {
-		return CleanStats{}, err
-	}
 	job := cleaning{c: c, ctx: ctx, l: l, cfg: l.cfg.Load(), o: o, plan: plan, sources: sources}
 	if err := job.run(); err != nil {
 		if errors.Is(err, errSegmentChanged) || errors.Is(err, errCleanAborted) || ctx.Err() != nil {
@@ -168,11 +164,8 @@ func (c *Cleaner) Clean(ctx context.Context, l *Log, o CleanerConfig) (CleanStat
 		}
 		return CleanStats{}, l.failed("clean", err)
 	}
-	l.flushMu.Lock()
-	l.cleanedTo.Store(min(job.stats.To, l.truncatedTo)) // the log may have been truncated after the last swap
-	l.flushMu.Unlock()
-	defer l.dir.exportCleanings()
-	return job.stats, l.dir.save(l)
+	l.dir.exportCleanings()
+	return job.stats, nil
 }
 
 // stopCleaning aborts a running cleaning, waits for its end and locks cleanMu. The caller must unlock cleanMu.

@@ -44,7 +44,7 @@ type DirOptions struct {
 	// Offline is called once, when the directory goes offline. The log store may hold locks during the call, so Offline
 	// must not block.
 	Offline func(reason error) // [does nothing]
-	// Damaged is called when the result of Log.Damage changes. It must not block either.
+	// Damaged is called when Log.Damage has a new error. It must not block either.
 	Damaged func(*Log)
 	// Slept is called after idle logs have dropped their memory.
 	Slept func(logs int)

@@ -82,6 +82,12 @@ func (d *Dir) close() error {
 // firstUnrecovered returns the folder of a log that still needs recovery, or "". A log needs recovery if the last
 // shutdown was not clean and this process has not opened the log.
 func (d *Dir) firstUnrecovered() (folder string, err error) {
+	for _, l := range d.openLogs(false) {
+		if l.shortfall.Load() != nil && !l.Asleep() { // it could not be flushed
+			l.retire()
+			return l.path, nil
+		}
+	}
 	if d.cleanShutdown {
 		return "", nil
 	}
@@ -105,7 +111,7 @@ func (d *Dir) firstUnrecovered() (folder string, err error) {
 
 // closeLogs closes all open logs. Slices that readers hold stay valid.
 func (d *Dir) closeLogs() error {
-	awake := slices.DeleteFunc(d.openLogs(true), func(l *Log) bool { return !l.shut(false) || !l.hold() })
+	awake := slices.DeleteFunc(d.openLogs(true), func(l *Log) bool { return !l.shut(false) || l.shortfall.Load() != nil || !l.hold() })
 	err := d.rest(awake)
 	for _, l := range awake {
 		l.retire()

@@ -43,8 +43,13 @@ func (d *Dir) exportCleanings() {
 }
 
 // writeExports is a part of a commit. Below format 5 each file is always due, because an older version would rely on it.
-func (d *Dir) writeExports() error {
+func (d *Dir) writeExports(changed bool) error {
 	format5 := d.manifest.voucher == format5Voucher
+	if changed && !format5 {
+		if err := d.exportSizes(); err != nil {
+			return err
+		}
+	}
 	for i, e := range exports {
 		var lines []string
 		d.mu.Lock()
@@ -62,17 +67,7 @@ func (d *Dir) writeExports() error {
 		if !write {
 			continue
 		}
-		p := formatLines(lines)
-		if old, _ := vfs.ReadFile(d.fs, d.file(e.name), int64(len(p))); bytes.Equal(old, p) {
-			continue
-		}
-		var err error
-		if e.name == unprovenFile && len(lines) == 0 {
-			err = d.removeIfExists(d.file(e.name))
-		} else {
-			err = vfs.WriteFileAtomic(d.fs, d.path, d.file(e.name), p)
-		}
-		if err != nil {
+		if err := d.writeExport(e.name, lines); err != nil {
 			d.mu.Lock()
 			defer d.mu.Unlock()
 			file.stale, file.due = true, e.trusted
@@ -80,4 +75,15 @@ func (d *Dir) writeExports() error {
 		}
 	}
 	return nil
+}
+
+func (d *Dir) writeExport(name string, lines []string) error {
+	if name == unprovenFile && len(lines) == 0 {
+		return d.removeIfExists(d.file(name))
+	}
+	p := formatLines(lines)
+	if old, _ := vfs.ReadFile(d.fs, d.file(name), int64(len(p))); bytes.Equal(old, p) {
+		return nil
+	}
+	return vfs.WriteFileAtomic(d.fs, d.path, d.file(name), p)
 }

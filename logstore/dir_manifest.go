@@ -21,8 +21,9 @@ type manifestWriter struct {
 	format5     atomic.Bool
 	voucher     string // see migrate.go; "" if there is none
 	first, size int64  // the ends of the first frame and of the last; 0: the file must be written anew
-	torn        bool   // there can be bytes after `size`
-	slack       int64  // the file is rewritten at twice its first size, plus this
+	rebuilt     bool
+	torn        bool  // there can be bytes after `size`
+	slack       int64 // the file is rewritten at twice its first size, plus this
 }
 
 // readManifest fills the catalog. The error wraps manifest.ErrDamaged if the file is missing or of no use.
@@ -51,7 +52,7 @@ func (d *Dir) readManifest() error {
 	for i, e := range exports {
 		d.catalog.exports[i].stale, d.catalog.exports[i].due = true, e.trusted
 	}
-	if err := d.writeExports(); !IsTransient(err) {
+	if err := d.writeExports(true); !IsTransient(err) {
 		return err
 	}
 	return nil
@@ -117,7 +118,7 @@ func (d *Dir) commit() error {
 		err = d.vouch(format5)
 	}
 	if err == nil {
-		err = d.writeExports()
+		err = d.writeExports(changed)
 	}
 	if err != nil {
 		return err

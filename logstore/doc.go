@@ -51,9 +51,9 @@
 //
 // A record never promises more than the disk has. So what adds to a log goes to the folder first: an append or a roll leaves the manifest
 // alone, a later commit lists what a flush has made durable, and recovery adopts the rest. What takes from a log goes to the manifest first:
-// a truncation saves the lower recovery point, and the names .deleted and .swap stay until the record is saved. A commit removes the
-// clean-shutdown file, syncs the manifest, and then exports the offsets that have fallen; the others follow at the next Checkpoint. Close
-// flushes, commits, exports, and writes the clean-shutdown file last.
+// a truncation saves the lower recovery point, a cleaning saves a record without segments, and .deleted files stay until the record is saved.
+// A commit removes the clean-shutdown file, syncs the manifest, and then exports the offsets that have fallen; the others follow at
+// the next Checkpoint. Close flushes, commits, exports, and writes the clean-shutdown file last.
 //
 // # Invariants
 //

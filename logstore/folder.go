@@ -61,8 +61,8 @@ func (l *Log) readFolder(r manifest.Log, clean, whole bool) (f folder, err error
 		return l.amend(func(r *manifest.Log) { r.Layout = "" })
 	}
 	foreign, _ := leftovers(f.entries)
-	if len(foreign) > 0 && (!clean || len(f.layout.Segments) == 0 || f.layout.Coarse || f.shortfall(l.path) != nil && r.Files == 0) {
-		// The record can be from before or after the swap. But a stop that lists the segments leaves no swap.
+	if len(foreign) > 0 && (len(f.layout.Segments) == 0 || f.layout.Coarse || f.shortfall(l.path) != nil && r.Files == 0) {
+		// Any other swap is from an earlier state of the log; see withSwaps.
 		if err := forgetLayout(); err != nil {
 			return f, err
 		}

@@ -3,11 +3,14 @@ package logstore
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
 
+	"blumfeld/logstore/producer"
 	"blumfeld/logstore/vfs"
 	"blumfeld/protocol/batch"
 )
@@ -22,15 +25,16 @@ type cuts struct {
 }
 
 type cutDisk struct {
-	mem *vfs.Mem
-	at  vfs.Op
-	rng *rand.Rand
+	mem   *vfs.Mem
+	at    vfs.Op
+	rng   *rand.Rand
+	start int64 // a crash later in the step can undo a deletion that this disk has
 }
 
 func (h *history) watch(mem *vfs.Mem, op vfs.Op) error {
 	if mem == h.mem && op.Mutates() && !strings.Contains(op.Path, "/t-0") && (*historyTime > 0 || *historySeed != 0 || op.N%11 == 0) {
 		rng := rand.New(rand.NewPCG(h.cuts.seed, uint64(op.N))) // the sample must not change the history
-		h.cuts.disks = append(h.cuts.disks, cutDisk{mem.CrashClone(rng), op, rng})
+		h.cuts.disks = append(h.cuts.disks, cutDisk{mem.CrashClone(rng), op, rng, h.start})
 	}
 	return h.fault.inject(op)
 }
@@ -42,6 +46,9 @@ func (h *history) manifestStep() {
 		h.note("format 5")
 		h.dir.UseFormat5()
 	case p < 12:
+		if p%2 == 0 {
+			h.settle()
+		}
 		before, producers := h.log.Offsets(), h.log.Producers()
 		h.dir.SleepIdle()
 		h.dir.SleepIdle()
@@ -55,6 +62,17 @@ func (h *history) manifestStep() {
 			h.t.Errorf("a sleep has changed %+v %+v to %+v %+v", before, producers, h.log.Offsets(), h.log.Producers())
 		}
 	}
+}
+
+// settle ends what keeps a log awake.
+func (h *history) settle() {
+	for id := int64(firstTransactional); id < firstTransactional+3 && h.log.firstUndecided.Load() != math.MaxInt64; id++ {
+		h.appendBatch(producer.MarkerBatch(Marker{ProducerID: id, Commit: h.cuts.rng.IntN(2) == 0}, h.clk.ms))
+	}
+	h.hw, h.passed = h.end, h.end
+	h.log.SetHighWatermark(h.end)
+	h.log.Prove(math.MaxInt64)
+	h.dir.RunJobs()
 }
 
 func (h *history) saveStart() {
@@ -73,14 +91,11 @@ func (h *history) maybeOlderFormat(mem *vfs.Mem) {
 	}
 	h.note("format 4 has run")
 	h.ran.migrations++
-	d := sure(OpenDir(mem.Clone(), "/data", DirOptions{NodeID: 1, Manual: true}))
-	r := d.record(topicPartition{"t", 0})
-	var lines []string
-	if y := r.Layout.Unpack(); len(y.Segments) > 0 && y.Segments[0].Base >= r.Start {
-		last := y.Segments[len(y.Segments)-1]
-		lines = append(lines, topicPartition{"t", 0}.line(y.Segments[0].Base, last.Base, y.Bytes()-last.Bytes, last.Bytes))
+	if shared == nil {
+		h.fatalIf(errors.Join(mem.Remove("/data/"+sharedVoucher), vfs.WriteFileAtomic(mem, "/data", "/data/"+summaryFile, nil)))
+	} else { // after a restore
+		h.fatalIf(vfs.WriteFileAtomic(mem, "/data", "/data/"+listFile, nil))
 	}
-	h.fatalIf(errors.Join(mem.RemoveAll("/data/"+sharedVoucher), vfs.WriteFileAtomic(mem, "/data", "/data/"+sizesFile, formatLines(lines))))
 }
 
 // promised returns the batches that must survive a power failure, and the lowest log start after it.
@@ -109,7 +124,8 @@ func (h *history) checkCuts(before map[string]bool, start int64) {
 			what, start = what+", and no manifest", 0
 			h.fatalIf(c.mem.RemoveAll("/data/" + manifestFile))
 		}
-		d := sure(OpenDir(c.mem, "/data", DirOptions{NodeID: 1, Now: h.clk.now, Manual: true}))
+		var said strings.Builder
+		d := withSmallMappings(sure(OpenDir(c.mem, "/data", DirOptions{NodeID: 1, Now: h.clk.now, Manual: true, Logger: slog.New(slog.NewTextHandler(&said, nil))})))
 		l, err := d.OpenWhole("t", 0, testTopicID, h.cfg)
 		if _, flushed := d.Flushed("t", 0); flushed == 0 && err != nil && strings.Contains(err.Error(), "has no topic id") {
 			l, err = d.Open("t", 0, testTopicID, h.cfg)
@@ -125,8 +141,8 @@ func (h *history) checkCuts(before map[string]bool, start int64) {
 			delete(missing, string(b))
 		}
 		for b := range missing {
-			if after[b] {
-				h.t.Fatalf("%s: the flushed batch at offset %d is missing", what, batch.Batch(b).BaseOffset())
+			if after[b] && batch.Batch(b).BaseOffset() >= c.start {
+				h.t.Fatalf("%s: the flushed batch at offset %d is missing from %+v\n%s", what, batch.Batch(b).BaseOffset(), l.Offsets(), &said)
 			}
 		}
 	}

@@ -306,8 +306,9 @@ func (h *history) build() batch.Batch {
 	return w.Build()
 }
 
-func (h *history) append() {
-	b := h.build()
+func (h *history) append() { h.appendBatch(h.build()) }
+
+func (h *history) appendBatch(b batch.Batch) {
 	info, err := h.write(b)
 	if err != nil {
 		h.t.Errorf("append: %v", err)

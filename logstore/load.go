@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"math"
+	"slices"
 	"strings"
 
 	"blumfeld/logstore/checkpoint"
@@ -37,7 +38,9 @@ func (l *Log) load(clean, whole bool) error {
 		return err
 	}
 	// A record must list no segment above the recovery point, because a truncation there saves nothing.
-	if l.recoveryPoint.Load() < f.Flushed || f.layout.Coarse && !f.clean && l.changed.Load() {
+	point := l.recoveryPoint.Load()
+	above := slices.ContainsFunc(f.layout.Segments, func(s manifest.Segment) bool { return s.Base >= point && s.Bytes > 0 })
+	if above || point < f.Flushed || f.layout.Coarse && !f.clean && l.changed.Load() {
 		if err := l.dir.save(l); err != nil {
 			return err
 		}
@@ -91,7 +94,7 @@ func (l *Log) loadSegments(f folder, whole bool) error {
 		}
 	}
 	if whole && (clean || !endWasDeleted(f.files)) {
-		if err := l.checkEnd(f.Flushed); err != nil {
+		if err := l.checkEnd(&f); err != nil {
 			return err
 		}
 	}

@@ -71,6 +71,7 @@ type loaded struct {
 	truncatedTo int64       // lowest offset of a truncation since the last cleaning began; guarded by flushMu
 	flushes     groupCommit // callers that wait for a flush; taken before flushMu
 	changed     atomic.Bool // the log was changed since it was loaded
+	swapping    atomic.Bool // see withSwaps
 	namesDirty  atomic.Bool // names in the folder were changed since its last sync
 
 	// Log.mu guards the fields below that change after `load`.

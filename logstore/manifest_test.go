@@ -253,3 +253,39 @@ func TestSleepRaces(t *testing.T) {
 		}
 	}
 }
+
+// A flipped bit in the last base offset passes the checksum. The record shows it, at the first use and at each start.
+func TestEndAboveTheRecord(t *testing.T) {
+	mem := stoppedLog(t, 1)
+	d, l := openWhole(t, mem)
+	sure(sure(mem.Open(lastSegmentOf(mem))).WriteAt([]byte{1}, 6))
+	for err, i := l.Load(), 0; i < 3; i++ {
+		if _, short := errors.AsType[*Shortfall](err); !short {
+			t.Fatalf("start %d: got %v, want a Shortfall", i, err)
+		}
+		must(t, d.Close())
+		d = sure(openSummarizing(t, mem))
+		_, err = d.OpenWhole("t", 0, testTopicID, sleepConfig())
+	}
+}
+
+func TestFolderVanishesBeforeSleep(t *testing.T) {
+	mem := stoppedLog(t, 40)
+	d, l := openWhole(t, mem)
+	appendValues(l, 1)
+	must(t, mem.RemoveAll(l.path))
+	d.SleepIdle()
+	if d.SleepIdle(); d.Offline() != nil || l.Damage() == nil {
+		t.Errorf("the directory has the error %v, and the log %v; want only the second", d.Offline(), l.Damage())
+	}
+	must(t, errors.Join(d.CloseAsStray(l), d.Close()))
+}
+
+// Below format 5, the files that an older version reads still show a missing segment.
+func TestEvidenceForOlderVersions(t *testing.T) {
+	mem, segments := flushedLog(t, &clock{startMs}, true)
+	must(t, errors.Join(mem.Remove(segments[2]), mem.Remove("/data/"+sharedVoucher)))
+	if _, short := errors.AsType[*Shortfall](errOf(sure(openSummarizing(t, mem)).OpenWhole("t", 0, testTopicID, smallConfig()))); !short {
+		t.Error("without the manifest, the missing segment goes unnoticed")
+	}
+}

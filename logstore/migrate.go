@@ -34,10 +34,13 @@ func (d *Dir) UseFormat5() { d.manifest.format5.Store(true) }
 // Format5 reports whether UseFormat5 was called, in this run or an earlier one.
 func (d *Dir) Format5() bool { return d.manifest.format5.Load() }
 
+// Rebuilt reports whether this run has found the manifest missing or damaged. Then the directory has forgotten what SetListed has saved.
+func (d *Dir) Rebuilt() bool { return d.manifest.rebuilt }
+
 // loadCatalog reads the manifest, or else the checkpoint files.
 func (d *Dir) loadCatalog() error {
 	voucher, format5 := "", false
-	for _, name := range []string{format5Voucher, listFile, sharedVoucher, summaryFile, sizesFile} { // the last one decides
+	for _, name := range []string{format5Voucher, listFile, sizesFile, sharedVoucher, summaryFile} { // the last one decides
 		if _, err := d.fs.Stat(d.file(name)); err == nil {
 			voucher, format5 = name, name == format5Voucher || format5 && name != listFile
 		} else if !errors.Is(err, fs.ErrNotExist) {
@@ -52,7 +55,9 @@ func (d *Dir) loadCatalog() error {
 			return cmp.Or(err, d.checkFingerprints())
 		}
 		d.logger.Warn("the manifest is rebuilt, and the logs are checked as after a crash", "file", d.file(manifestFile), "err", err)
-		d.cleanShutdown = false
+		d.cleanShutdown, d.manifest.rebuilt = false, true
+	} else if _, err := d.fs.Stat(d.file(manifestFile)); err == nil {
+		d.logger.Info("the manifest is discarded, because the directory has files of an older version")
 	}
 	for i, e := range exports {
 		d.catalog.exports[i].stale = true
@@ -89,7 +94,7 @@ func (d *Dir) readCheckpoint(name string, numbers int, set func(*manifest.Log, [
 // vouch is the part of a commit that puts the manifest in charge. The manifest is durable. If vouch is interrupted, the next start reads
 // the old files again.
 func (d *Dir) vouch(format5 bool) (err error) {
-	voucher, obsolete := sharedVoucher, []string{format5Voucher, summaryFile, sizesFile}
+	voucher, obsolete := sharedVoucher, []string{format5Voucher, summaryFile}
 	if format5 {
 		voucher, obsolete = format5Voucher, []string{summaryFile, sizesFile, listFile, sharedVoucher, unprovenFile}
 	}
@@ -101,11 +106,37 @@ func (d *Dir) vouch(format5 bool) (err error) {
 	default:
 		err = d.writeFile(d.file(voucher), nil)
 	}
+	err = cmp.Or(err, d.syncFolder(d.path))
 	for i := 0; i < len(obsolete) && err == nil; i++ {
 		err = d.fs.RemoveAll(d.file(obsolete[i]))
 	}
 	if err = cmp.Or(err, d.syncFolder(d.path)); err == nil {
 		d.manifest.voucher = voucher
+	}
+	return err
+}
+
+// exportSizes keeps the evidence from which format 4 knows a missing segment.
+func (d *Dir) exportSizes() error {
+	if _, err := d.fs.Stat(d.file(sizesFile)); errors.Is(err, fs.ErrNotExist) && !d.format4.Load() {
+		return nil
+	}
+	var lines []string
+	d.mu.Lock()
+	for tp, s := range d.catalog.slots {
+		y := s.Layout.Unpack()
+		for len(y.Segments) > 1 && y.Segments[1].Base <= s.Start {
+			y.Segments = y.Segments[1:]
+		}
+		if y.Bytes() > 0 && s.Flushed > s.Start {
+			last := y.Segments[len(y.Segments)-1]
+			lines = append(lines, tp.line(y.Segments[0].Base, last.Base, y.Bytes()-last.Bytes, last.Bytes))
+		}
+	}
+	d.mu.Unlock()
+	err := d.writeExport(sizesFile, lines)
+	if isNoSpace(err) { // the caller may be about to free space
+		err = cmp.Or(d.removeIfExists(d.file(sizesFile)), d.syncFolder(d.path))
 	}
 	return err
 }

@@ -27,7 +27,7 @@ func (l *Log) describe(flushed int64) (r manifest.Log, y manifest.Layout) {
 	if offset, ok := l.Unproven(); ok {
 		r.Unproven = offset
 	}
-	if !l.uncleanable.Load() { // otherwise a swap may be half done
+	if !l.swapping.Load() && !l.uncleanable.Load() { // otherwise a swap may be half done
 		y.Segments = describeSegments(*l.segments.Load(), r.Flushed)
 	}
 	y.Epochs = slices.DeleteFunc(l.epochs.Entries(), func(e epoch.Entry) bool { return e.Start >= r.Flushed })

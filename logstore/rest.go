@@ -3,6 +3,7 @@ package logstore
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"math"
 	"slices"
@@ -96,7 +97,7 @@ func (d *Dir) rest(held []*Log) error {
 			return each((*resting).examine) // the sync waits for the disk, and changes nothing that stat shows
 		})
 		if syncErr == nil && slices.ContainsFunc(logs, func(c resting) bool { return c.newEpochs }) {
-			syncErr = cmp.Or(each((*resting).nameEpochs), volume.Sync())
+			err, syncErr = cmp.Or(err, each((*resting).nameEpochs)), volume.Sync()
 		}
 		if syncErr != nil {
 			d.fail(syncErr)
@@ -120,7 +121,9 @@ func (c *resting) do(step func(*resting) error) error {
 		return nil
 	}
 	err := step(c)
-	c.failed = err != nil
+	if c.failed = err != nil; errors.Is(err, fs.ErrNotExist) && !c.closed.Load() {
+		return c.lose(&Shortfall{Reason: fmt.Sprintf("the log in %s lacks a file: %v", c.path, err)})
+	}
 	return c.Log.failed("close", err)
 }
 

@@ -80,7 +80,7 @@ func (l *Log) deleteFiles(segments []*segment) error {
 	var firstErr error
 	for _, s := range segments {
 		s.retire()
-		l.reports.forget(s.path())
+		l.reports.forget(s.path(), 0)
 		if firstErr != nil {
 			continue // after an error keep all later segments, otherwise the next start would find a gap in the log
 		}
@@ -120,10 +120,17 @@ func (l *Log) deleteFiles(segments []*segment) error {
 // removeDeleted removes .deleted files. Until the folder and the record are durable, their names tell the next start that nothing is lost,
 // and which transaction indexes it must rebuild.
 func (l *Log) removeDeleted(names []string) error {
+	if l.closed.Load() {
+		return nil // the names can belong to a new log
+	}
 	if err := l.dir.syncFolder(l.path); err != nil {
 		return err
 	}
-	err := l.dir.save(l)
+	logs := []*Log{l}
+	if !l.dir.Format5() && l.dir.record(l.tp).Start < l.logStart.Load() { // each commit rewrites the exports, so one serves all deletions
+		logs = append(l.dir.openLogs(false), l)
+	}
+	err := l.dir.save(logs...)
 	if isNoSpace(err) { // empty files tell the same
 		for _, name := range names {
 			if vfs.ReplaceFile(l.dir.fs, name, nil) != nil {

@@ -49,7 +49,7 @@ func (l *Log) Trim(now int64) (freed int64, err error) {
 	}
 	t, err := l.beginTrim(now, (available-space.reserved)/2)
 	if err == nil && t.pos > 0 && t.pos < t.size {
-		err = l.finishTrim(t, space)
+		err = l.withSwaps(func() error { return l.finishTrim(t, space) })
 	}
 	switch {
 	case errors.Is(err, errSegmentChanged):
@@ -164,13 +164,6 @@ func (l *Log) duePosition(s *segment, h *handle, size, now int64) (int64, error)
 
 // finishTrim replaces the segment with a copy of the batches that stay. The copy has the same base offset.
 func (l *Log) finishTrim(t trim, space *diskSpace) error {
-	// After a crash, the log must start at the copy's first batch, and recovery must keep the new snapshot.
-	if err := l.Flush(); err != nil {
-		return err
-	}
-	if err := l.dir.save(l); err != nil {
-		return err
-	}
 	if err := l.snapshotTrimmed(t); err != nil {
 		return err
 	}

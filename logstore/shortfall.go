@@ -71,9 +71,12 @@ func (f *folder) shortfall(path string) error {
 
 // checkEnd returns a Shortfall if the recovered log ends below `flushed`, its recovery point from the record. Recovery may have
 // lowered that. checkEnd raises it again, so that the next attempt has the same result.
-func (l *Log) checkEnd(flushed int64) error {
-	_, end := l.active().extent()
-	if flushed <= max(end, l.logStart.Load()) {
+func (l *Log) checkEnd(f *folder) error {
+	last, flushed := l.active(), f.Flushed
+	size, end := last.extent()
+	_, same := f.listed(last.base, size)
+	moved := same && last.base < flushed && flushed < end // no checksum covers a base offset
+	if !moved && flushed <= max(end, l.logStart.Load()) {
 		return nil
 	}
 	if l.recoveryPoint.Load() < flushed {
@@ -83,6 +86,9 @@ func (l *Log) checkEnd(flushed int64) error {
 		if err := l.amend(func(r *manifest.Log) { r.Flushed = flushed }); err != nil {
 			return err
 		}
+	}
+	if moved {
+		return &Shortfall{Reason: fmt.Sprintf("the log in %s ends at offset %d, and has ended at %d", l.path, end, flushed)}
 	}
 	return &Shortfall{Prefix: true, Reason: fmt.Sprintf("the log in %s lacks the offsets %d to %d", l.path, end, flushed-1)}
 }

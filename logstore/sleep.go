@@ -114,6 +114,11 @@ func (l *Log) wake() error {
 	} else if !ok {
 		return l.failed("load", err)
 	}
+	return l.lose(short)
+}
+
+// lose makes each further operation fail.
+func (l *Log) lose(short *Shortfall) error {
 	l.logger().Error("an idle log has lost records, and does not serve", "loss", short.Reason)
 	l.edit(func(r *manifest.Log) { r.Files = 0 }) // so that the next start finds the loss too
 	l.dir.later(func() { _ = l.dir.save() })

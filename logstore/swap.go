@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"slices"
@@ -23,9 +24,26 @@ import (
 //  3. The new segment replaces the old segments in the log, and the old files are renamed to .deleted. If the next
 //     start finds .swap files and no .cleaned files, it removes the old segments in the offset range of the new
 //     segment. Then it continues with step 4.
-//  4. The record of the log is saved, and the .swap files get their final names.
+//  4. The .swap files get their final names.
 //
 // The folder is synced after each step. Otherwise a crash could keep a later step and lose an earlier step.
+
+// withSwaps runs a cleaning or a Trim. Meanwhile the record lists no segments, and only then does a start trust a .swap file. The caller
+// holds cleanMu.
+//
+// A cleaning removes aborted records because of their marker, which may be far above the cleaned part. A crash must not lose it, and
+// recovery must begin with a producer snapshot above the cleaned part. So the whole log is flushed first.
+func (l *Log) withSwaps(run func() error) error {
+	l.swapping.Store(true)
+	err := cmp.Or(l.markChanged(), l.Flush(), l.dir.save(l))
+	if err == nil {
+		err = run()
+	}
+	if l.swapping.Store(false); err != nil {
+		return err
+	}
+	return l.dir.save(l)
+}
 
 // swap replaces segments with a cleaned segment. The files of the cleaned segment are already synced. Retention and
 // appends can run at the same time. Flushes and truncations must wait.
@@ -68,9 +86,7 @@ func (l *Log) swapPurged(old []source, s *segment, purgedTo int64) error {
 		return err
 	}
 	// From here on the log has the new segment, and the caller cannot undo that after an error.
-	if err = l.dir.syncFolder(l.path); err == nil {
-		err = l.dir.save(l)
-	}
+	err = l.dir.syncFolder(l.path)
 	if err == nil {
 		l.mu.Lock()
 		if !s.isRemoved() {

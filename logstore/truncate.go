@@ -254,7 +254,7 @@ func (l *Log) discardAll(segments []*segment) error {
 func (l *Log) discard(s *segment) error {
 	l.namesDirty.Store(true)
 	s.retire()
-	l.reports.forget(s.path())
+	l.reports.forget(s.path(), 0)
 	err := l.dir.removeIfExists(s.path())
 	for x := range s.indexes() {
 		err = errors.Join(err, l.dir.removeIfExists(x.Path))
@@ -356,6 +356,7 @@ func (s *segment) truncate(pos, end int64, copied *handle) error {
 	s.size, s.allocated = pos, pos
 	s.trustedFrom = min(s.trustedFrom, pos)
 	s.verified.truncate(pos)
+	s.log.reports.forget(s.path(), pos)
 	s.unsynced = true
 	s.recent = recent{}
 	s.warmth = s.warmth[:min(int64(len(s.warmth)), (pos+warmGranule-1)/warmGranule)]

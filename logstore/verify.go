@@ -235,9 +235,9 @@ func (l *Log) Damage() error {
 	return nil
 }
 
-// forget is called when a segment leaves the log.
-func (s *damageReports) forget(path string) {
+// forget is called when a segment leaves the log from a position on.
+func (s *damageReports) forget(path string, from int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.reported = slices.DeleteFunc(s.reported, func(d damage) bool { return d.path == path })
+	s.reported = slices.DeleteFunc(s.reported, func(d damage) bool { return d.path == path && d.pos >= from })
 }

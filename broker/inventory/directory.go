@@ -153,18 +153,18 @@ func (d *directory) useFormat(level int16) {
 	}
 }
 
-// toManifest saves entries. Of two topics with one name, the manifest gets the newer.
+// toManifest saves entries. Of two logs with one name, the manifest gets the newer, or the one with a loss.
 func (d *directory) toManifest(entries map[replica.Key]entry, only bool) error {
-	logs, ids := make(map[logstore.FoundLog]string, len(entries)), make(map[string]replica.Key)
+	logs, byName := make(map[logstore.FoundLog]string, len(entries)), make(map[logstore.FoundLog]replica.Key, len(entries))
 	for key, e := range entries {
-		if other, ok := ids[e.topic]; !ok || e.revision > entries[other].revision {
-			ids[e.topic] = key
+		name := logstore.FoundLog{Topic: e.topic, Partition: key.Partition}
+		if other, ok := byName[name]; !ok || cmp.Or(cmp.Compare(e.revision, entries[other].revision), cmp.Compare(e.loss().Cause, entries[other].loss().Cause)) > 0 {
+			byName[name] = key
 		}
 	}
-	for key, e := range entries {
-		if ids[e.topic].Topic == key.Topic {
-			logs[logstore.FoundLog{Topic: e.topic, Partition: key.Partition, TopicID: key.Topic}] = formatLoss(e.loss())
-		}
+	for f, key := range byName {
+		f.TopicID = key.Topic
+		logs[f] = formatLoss(entries[key].loss())
 	}
 	err := d.SetListed(logs, only)
 	d.listed, d.stale = d.listed || err == nil, err != nil
