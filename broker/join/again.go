@@ -112,6 +112,7 @@ func (n Newcomer) Successors(ctx context.Context, k *Keyring, hasMetadata bool) 
 }
 
 // strangers returns the addresses at which the cluster of a member runs with nodes that are all new to it. It takes no roster from those.
+// Its only voter is a stranger too, if it runs on a disk from before this member was admitted.
 func (n Newcomer) strangers(ctx context.Context, k *Keyring) (addresses []string) {
 	me, member := k.Me()
 	if !member || k.OnlyVoter() || k.Recovered() {
@@ -126,8 +127,12 @@ func (n Newcomer) strangers(ctx context.Context, k *Keyring) (addresses []string
 	var asking sync.WaitGroup
 	for i, address := range n.Addresses {
 		asking.Go(func() {
-			switch out, _, _ := exchange(brief, n.Network, address, settings, request{Op: opRoster}); {
-			case out.Roster == nil || out.Roster.Revision <= k.Roster().Revision:
+			switch out, other, _ := exchange(brief, n.Network, address, settings, request{Op: opRoster}); {
+			case out.Roster == nil || other == nil:
+			case out.Roster.Revision <= k.Roster().Revision:
+				if voters := k.Roster().VotingMembers(); len(voters) == 1 && voters[0].Key == keyOf(other.PublicKey) && !out.Roster.has(me.Key) {
+					unknown[i] = address
+				}
 			case slices.ContainsFunc(out.Roster.Members, known):
 				giveUp()
 			case out.Roster.has(me.Key):

@@ -124,25 +124,45 @@ func TestForkedLogIsKept(t *testing.T) {
 	})
 }
 
+// withReplacedMember copies the only voter, replaces the disk of node 2, writes to it, and stops the voter.
+func withReplacedMember(t *testing.T) (c *ledger, putBack func()) {
+	c = newLedger(joinedNodes(t, 2, noBalance))
+	c.Stop(0)
+	putBack = c.copyVoter(0)
+	const roster = dataDir + "/cluster/node.json"
+	unsaved := c.readFile(c.node[0].disk, roster)
+	c.run(0)
+	c.Kill(1)
+	c.node[1].disk = vfs.NewMem(nil)
+	c.run(1)
+	c.CreateTopicOn(c.Client(), topic, []int32{2})
+	c.write("", topic, 0)
+	wait.Pass(2 * time.Second)
+	c.Stop(0)
+	c.Check(atomicfile.Replace(c.node[0].disk, roster, unsaved))
+	c.run(0) // an old roster alone is no old copy
+	c.Stop(0)
+	return c, putBack
+}
+
 // The old copy would lock out the new disk of node 2, and both would lead.
 func TestOnlyVoterFromBeforeAReplacement(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := joinedNodes(t, 2)
-		c.Stop(0)
-		putBack := c.copyVoter(0)
-		const roster = dataDir + "/cluster/node.json"
-		unsaved := c.readFile(c.node[0].disk, roster)
-		c.run(0)
-		c.Kill(1)
-		c.node[1].disk = vfs.NewMem(nil)
-		c.run(1)
-		c.Stop(0)
-		c.Check(atomicfile.Replace(c.node[0].disk, roster, unsaved))
-		c.run(0) // an old roster alone is no old copy
-		c.Stop(0)
+		c, putBack := withReplacedMember(t)
 		putBack()
-		for range 2 {
-			c.wantRefusal(0, "from before node 2")
-		}
+		c.wantRefusal(0, "from before node 2")
+	})
+}
+
+func TestForgottenMemberJoinsAgain(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c, putBack := withReplacedMember(t)
+		c.Kill(1) // so the copy cannot know its age
+		putBack()
+		c.run(0)
+		c.invite(1, 0, c.token(0))
+		c.run(1)
+		wait.Until(t, "the logs have decided", func() bool { _, ok := c.image().Topic(topic); return ok && !c.image().Undecided() })
+		c.check()
 	})
 }
