@@ -8,6 +8,7 @@ OPERATORS ?= 300
 SEEDS ?= 10000
 SEED ?= 0
 PARTITIONS ?= 10000
+IDLE ?= 3m
 IMAGE ?= blumfeld
 
 # Root and packagers install for the whole machine, other users for themselves. Not every shell expands the ~ in PREFIX=~/opt.
@@ -98,8 +99,8 @@ compat: ## test with real clients; QUICK=1 skips slow cases, BROKERS=3 starts a 
 bench: ## compare with Apache Kafka and write docs/performance.csv, with the tables and the chart that come from it; ROWS=groups,start-up measures only these rows; needs java, mvn, python3 and about 75 minutes
 	go run ./integration/bench -rows "$(ROWS)" -report docs/performance.md -readme README.md
 
-scale: ## measure memory, open files, start and stop of a broker with PARTITIONS=10000; NODES=3 stops one of three nodes; BESIDE=file measures another program too; needs Linux
-	go test -tags system ./integration/node -count=1 -timeout 45m -v -run '^TestMany$(if $(filter 3,$(NODES)),Replicas,Partitions)$$' -partitions $(PARTITIONS) -replicas $(PARTITIONS) -beside '$(abspath $(BESIDE))'
+scale: ## measure memory, open files, start and stop of a broker with PARTITIONS=10000, and its memory after IDLE=3m; NODES=3 stops one of three nodes; BESIDE=file measures another program too; needs Linux
+	go test -tags system ./integration/node -count=1 -timeout 45m -v -run '^TestMany$(if $(filter 3,$(NODES)),Replicas,Partitions)$$' -partitions $(PARTITIONS) -replicas $(PARTITIONS) -idle $(IDLE) -beside '$(abspath $(BESIDE))'
 
 scale-cluster: ## kill and restart three nodes with PARTITIONS=10000 under load, and print times and memory; needs Linux
 	go test -tags system ./integration/cluster -count=1 -timeout 60m -v -run '^TestManyPartitions$$' -partitions $(PARTITIONS)

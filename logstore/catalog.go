@@ -90,11 +90,13 @@ func (c *catalog) drop(tp topicPartition) {
 
 // edits encodes what the manifest lacks, or all records.
 func (c *catalog) edits(all bool) (p []byte) {
-	keys := maps.Keys(c.unsaved)
+	keys, n := maps.Keys(c.unsaved), len(c.unsaved)
 	if all {
-		keys = maps.Keys(c.slots)
+		keys, n = maps.Keys(c.slots), len(c.slots)
 	}
-	for _, tp := range slices.SortedFunc(keys, topicPartition.compare) {
+	logs, p := slices.AppendSeq(make([]topicPartition, 0, n), keys), make([]byte, 0, 128*n)
+	slices.SortFunc(logs, topicPartition.compare)
+	for _, tp := range logs {
 		p = manifest.AppendEdit(p, tp.topic, tp.partition, c.get(tp).Record, all || c.unsaved[tp].layout)
 	}
 	return p

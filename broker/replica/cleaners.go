@@ -62,7 +62,9 @@ func (c *Cleaners) clean(ctx context.Context, cleaner *logstore.Cleaner, s Clean
 	for pause := time.Duration(0); backoff.Sleep(ctx, pause); {
 		var logs []*logstore.Log
 		for p := range c.set.All() {
-			logs = append(logs, p.Log())
+			if log := p.Log(); log.Config().Compact {
+				logs = append(logs, log)
+			}
 		}
 		pause = max(s.Backoff, time.Millisecond) // a backoff of 0 is allowed, but would keep a core busy
 		if cleaner.CleanDirtiest(ctx, logs, s.Each) {

@@ -194,7 +194,11 @@ func (s *Set) InDir(d *logstore.Dir) iter.Seq[*Partition] {
 func (s *Set) inDirs(in func(*logstore.Dir) bool) iter.Seq[*Partition] {
 	return func(yield func(*Partition) bool) {
 		s.mu.RLock()
-		var all []*Partition
+		most := 0
+		for _, h := range s.topics {
+			most += len(h.partitions)
+		}
+		all := make([]*Partition, 0, most) // a growing list would be most of the garbage of an idle broker
 		for _, h := range s.topics {
 			for i, p := range h.partitions {
 				if p != nil && in(h.dirs[i]) {

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"runtime"
+	"runtime/debug"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -150,11 +151,16 @@ func (r reclaimer) request() {
 // collection, the Go runtime still keeps the memory that the heap needed before. After the
 // second collection it returns the memory in small steps: 700 MiB within 8 s.
 // debug.FreeOSMemory returns the memory in one step, but this step can stop other
-// goroutines for 100 ms.
+// goroutines for 100 ms. So it comes later, for the rest that the runtime would keep.
 func (r reclaimer) run(stopped <-chan struct{}) {
+	var rest <-chan time.Time
 	for {
 		select {
 		case <-r.due:
+			rest = time.After(4 * reclaimPause)
+		case <-rest:
+			debug.FreeOSMemory()
+			continue
 		case <-stopped:
 			return
 		}

@@ -40,7 +40,12 @@ const manyOpenFiles = 600
 // A broker serves all its partitions, although its limit of open files is lower than the number of partitions. Clients
 // can write and read all partitions, also after a clean stop and after a kill. The test logs the memory, files and time
 // that the partitions need, and checks limits.
-func TestManyPartitions(t *testing.T) { eachBinary(t, measureManyPartitions) }
+func TestManyPartitions(t *testing.T) {
+	t.Run("steps", func(t *testing.T) { eachBinary(t, measureManyPartitions) })
+	if *idleTime > 0 {
+		t.Run("idle", func(t *testing.T) { eachBinary(t, measureWrittenOnce) })
+	}
+}
 
 func measureManyPartitions(t *testing.T, binary string) {
 	n := *manyPartitions
