@@ -64,6 +64,9 @@ func (l *Log) load(clean, whole bool) error {
 // loadSegments is the main part of `load`. The log must reach its recovery point if `whole` is true.
 func (l *Log) loadSegments(f folder, whole bool) error {
 	clean := f.clean
+	if whole && f.Flushed > f.Start && (clean || !endWasDeleted(f.files)) {
+		l.mustReach = f.Flushed
+	}
 	segments, needTxnIndex, err := l.listSegments(&f)
 	if err != nil {
 		return err
@@ -93,10 +96,8 @@ func (l *Log) loadSegments(f folder, whole bool) error {
 			recoveredFrom = last.base
 		}
 	}
-	if whole && (clean || !endWasDeleted(f.files)) {
-		if err := l.checkEnd(&f); err != nil {
-			return err
-		}
+	if err := l.checkEnd(&f); err != nil {
+		return err
 	}
 	if err := l.loadIndexes(); err != nil {
 		return err

@@ -79,6 +79,7 @@ type loaded struct {
 	snapshots         []int64     // offsets of the .snapshot files, ascending
 	lastSnapshot      int64       // offset that needs no new snapshot: it has one, or the producer state is empty
 	unsyncedSnapshots []int64     // offsets of the snapshots that were written since the last flush
+	mustReach         int64       // `load` refuses the log instead of cutting it below this offset
 	endRecovered      bool        // recovery repaired the last segment although the shutdown was clean
 	epochsLearned     bool        // `load` has taken the leader epochs from the batches
 	metaDirty         bool        // partition.metadata was written but not synced

@@ -289,3 +289,26 @@ func TestEvidenceForOlderVersions(t *testing.T) {
 		t.Error("without the manifest, the missing segment goes unnoticed")
 	}
 }
+
+// A refused log keeps the batches behind its damage, until a user gives them up.
+func TestRefusedLogKeepsItsBytes(t *testing.T) {
+	for _, clean := range []bool{true, false} {
+		mem := stoppedLog(t, 3)
+		f := sure(mem.Open(lastSegmentOf(mem)))
+		sure(f.WriteAt([]byte{1}, 9))
+		if !clean {
+			must(t, mem.Remove("/data/"+cleanShutdownFile))
+		}
+		for range 2 {
+			d := sure(openSummarizing(t, mem))
+			if _, short := errors.AsType[*Shortfall](errOf(d.OpenWhole("t", 0, testTopicID, sleepConfig()))); !short {
+				t.Fatal("the damage goes unnoticed")
+			}
+			must(t, d.Close())
+		}
+		sure(f.WriteAt([]byte{0}, 9))
+		if _, l := openWhole(t, mem); len(values(t, l, 0)) != 3 || sure(l.active().largestTime()) != startMs {
+			t.Error("with the bit restored, the log lacks records")
+		}
+	}
+}

@@ -70,6 +70,9 @@ func (l *Log) recover() error {
 			s.mu.Unlock()
 			continue
 		}
+		if end < l.mustReach {
+			return l.refuse(s)
+		}
 		if i+1 < len(segments) {
 			l.logger().Warn("segments after a damaged segment are removed", "segment", s.path(), "end", end, "removed", len(segments)-i-1)
 			if err := l.discardAll(segments[i+1:]); err != nil {
@@ -156,6 +159,9 @@ func (l *Log) recoverSegment(s *segment, point int64, callerSyncs bool) (truncat
 		l.epochs.Assign(b.LeaderEpoch(), b.BaseOffset())
 		s.next = b.LastOffset() + 1
 		valid += int64(len(b))
+	}
+	if valid < s.size && s.next < l.mustReach {
+		return true, nil // the caller refuses the log, and the batches behind the damage stay
 	}
 	// Truncate even if all batches are valid: blocks may be preallocated after the end.
 	if err := h.f.Truncate(valid); err != nil {

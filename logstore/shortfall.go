@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -69,28 +70,36 @@ func (f *folder) shortfall(path string) error {
 	return nil
 }
 
-// checkEnd returns a Shortfall if the recovered log ends below `flushed`, its recovery point from the record. Recovery may have
-// lowered that. checkEnd raises it again, so that the next attempt has the same result.
+// checkEnd returns a Shortfall if the recovered log does not end as its record says.
 func (l *Log) checkEnd(f *folder) error {
-	last, flushed := l.active(), f.Flushed
+	last := l.active()
 	size, end := last.extent()
 	_, same := f.listed(last.base, size)
-	moved := same && last.base < flushed && flushed < end // no checksum covers a base offset
-	if !moved && flushed <= max(end, l.logStart.Load()) {
-		return nil
+	if end < l.mustReach || same && last.base < l.mustReach && l.mustReach < end { // no checksum covers a base offset
+		return l.refuse(last)
 	}
-	if l.recoveryPoint.Load() < flushed {
-		if err := errors.Join(l.active().seal(), l.active().sync()); err != nil {
+	return nil
+}
+
+// refuse returns the Shortfall of a log whose valid batches end in this segment. Recovery may have lowered the recovery point. refuse
+// raises it again, so that the next attempt has the same result.
+func (l *Log) refuse(s *segment) error {
+	if l.recoveryPoint.Load() < l.mustReach {
+		var err error
+		for x := range s.indexes() { // they end at the damage, and a user can put the whole segment back
+			err = cmp.Or(err, l.dir.removeIfExists(x.Path))
+		}
+		if err := cmp.Or(err, l.dir.syncFolder(l.path)); err != nil {
 			return err
 		}
-		if err := l.amend(func(r *manifest.Log) { r.Flushed = flushed }); err != nil {
+		if err := l.amend(func(r *manifest.Log) { r.Flushed = l.mustReach }); err != nil {
 			return err
 		}
 	}
-	if moved {
-		return &Shortfall{Reason: fmt.Sprintf("the log in %s ends at offset %d, and has ended at %d", l.path, end, flushed)}
+	if s.next > l.mustReach {
+		return &Shortfall{Reason: fmt.Sprintf("the log in %s ends at offset %d, and has ended at %d", l.path, s.next, l.mustReach)}
 	}
-	return &Shortfall{Prefix: true, Reason: fmt.Sprintf("the log in %s lacks the offsets %d to %d", l.path, end, flushed-1)}
+	return &Shortfall{Prefix: true, Reason: fmt.Sprintf("the log in %s lacks the offsets %d to %d", l.path, s.next, l.mustReach-1)}
 }
 
 // segmentFile is a .log file, or a .log.deleted file that waits for its removal.
