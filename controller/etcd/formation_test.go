@@ -74,3 +74,14 @@ func TestNextStep(t *testing.T) {
 		})
 	}
 }
+
+// A node that is only a controller has no cluster id at its start, and an older version of it never tells one.
+func TestOutdatedHintNeedsClusterID(t *testing.T) {
+	for ids, want := range map[[2]string]bool{{"K", "K"}: true, {"K", "L"}: false, {"", "K"}: false, {"", ""}: false} {
+		me := answer{ClusterID: ids[0], identity: identity{Origin: &origin{Cluster: "X"}}}
+		other := answer{ClusterID: ids[1], identity: identity{Origin: &origin{Cluster: "Y"}}, HasLeader: true}
+		if got := other.restores(me); got != want {
+			t.Errorf("with the cluster ids %q, the disk is refused: %t, want %t", ids, got, want)
+		}
+	}
+}

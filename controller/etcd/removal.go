@@ -98,12 +98,16 @@ func (p *peers) checkHints(ctx context.Context, heard map[int32]answer) error {
 	}
 	me := p.self()
 	for id, a := range p.survey(ctx, p.configured) {
-		// isReplaced judges a successor.
-		if me.ledElsewhere(a) && !a.replaces(&me.identity) && a.ClusterID == me.ClusterID && !me.sameCluster(heard[id]) {
+		if a.restores(me) && !me.sameCluster(heard[id]) {
 			return p.errForeign(voterOf(p.configured, id))
 		}
 	}
 	return nil
+}
+
+// restores reports whether an answer comes from a restored cluster with the logs of `old`. isReplaced judges a successor.
+func (a answer) restores(old answer) bool {
+	return old.ledElsewhere(a) && !a.replaces(&old.identity) && a.ClusterID != "" && a.ClusterID == old.ClusterID
 }
 
 // ledElsewhere reports whether an answer comes from a working cluster that is not the one of this disk.
