@@ -41,6 +41,7 @@ func TestWayBack(t *testing.T) {
 		l.replace(l.Stop, today)
 		l.create("gone")
 		l.create("late")
+		l.create("hole")
 		lose := func(topic, program string, harm func() error) {
 			check(t, l.Stop(0))
 			check(t, harm())
@@ -52,18 +53,22 @@ func TestWayBack(t *testing.T) {
 		l.replace(l.Kill, released)
 		l.wantOffline("short")
 		l.replace(l.Stop, today)
+		l.write("hole", "second")
+		l.write("hole", "third")
+		lose("hole", released, func() error { return os.Remove(l.file("hole-0/00000000000000000001.log")) })
+		l.replace(l.Stop, today)
 		lose("gone", released, func() error { return os.RemoveAll(l.file("gone-0")) })
 		l.replace(l.Kill, today)
-		l.wantOffline("short", "gone")
+		l.wantOffline("short", "hole", "gone")
 		l.raiseFormat()
 		lose("late", today, func() error { return os.RemoveAll(l.file("late-0")) })
 		check(t, l.Kill(0))
 		l.wantRefusal(0, released)
 		l.resume(today)
-		l.wantOffline("short", "gone", "late")
+		l.wantOffline("short", "hole", "gone", "late")
 
 		check(t, l.Stop(0))
-		if out := l.onNode(today, "accept-loss"); !strings.Contains(out, "in 3 partition(s)") {
+		if out := l.onNode(today, "accept-loss"); !strings.Contains(out, "in 4 partition(s)") {
 			t.Fatalf("accept-loss prints:\n%s", out)
 		}
 		l.resume(today)
