@@ -40,6 +40,9 @@ func Generate(seed uint64) Script {
 	// Each history prefers some actions, so that these meet each other more often than an even choice lets them.
 	var urn []*action
 	for _, a := range actions() {
+		if a.name() == "go-back" && !setup.Released {
+			continue
+		}
 		urn = append(urn, slices.Repeat([]*action{&a}, a.weight*[]int{1, 1, 4}[r.IntN(3)])...)
 	}
 	s := Script{Setup: setup}
