@@ -6,6 +6,7 @@ package writebehind
 import (
 	"hash/crc32"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"blumfeld/logstore/vfs"
@@ -20,6 +21,9 @@ const (
 	piece = 1 << 20
 	// lag sets the rate: it is the backlog divided by this time. So the rate follows the writers, and bursts are spread out.
 	lag = time.Second
+	// flood is the most bytes that are handed over in the time `lag`. While the writers are faster, nothing is: a saturated disk would slow
+	// them down, and the page cache may hold the whole burst.
+	flood = 256 << 20
 )
 
 // starter is a file of vfs.OS on Linux. All other files are passed through.
@@ -31,8 +35,9 @@ type starter interface {
 // Disk is the file system of one log directory. It has a goroutine only while it has a backlog.
 type Disk struct {
 	vfs.FS
-	stop chan struct{}
-	done sync.WaitGroup
+	stop  chan struct{}
+	done  sync.WaitGroup
+	added atomic.Int64 // bytes since `run` has looked for a flood
 
 	mu               sync.Mutex // never held during I/O
 	queue            []*file
@@ -61,6 +66,7 @@ func (d *Disk) add(f *file, from, to int64) {
 	if d.stopped {
 		return
 	}
+	d.added.Add(to - from)
 	if f.from < f.to {
 		from = min(from, f.from)
 	}
@@ -93,7 +99,7 @@ func (d *Disk) next() (f *file, off, n int64, pause time.Duration) {
 		f, d.queue = d.queue[0], d.queue[1:]
 		f.queued = false
 		if off, n = f.from, min(f.to-f.from, piece); n > 0 {
-			pause = lag * time.Duration(n) / time.Duration(d.backlog)
+			pause = lag * time.Duration(n) / time.Duration(min(d.backlog, flood))
 			d.setRange(f, off+n, f.to)
 			return f, off, n, pause
 		}
@@ -103,13 +109,19 @@ func (d *Disk) next() (f *file, off, n int64, pause time.Duration) {
 }
 
 func (d *Disk) run() {
-	timer := time.NewTimer(lag)
+	looked, timer := time.Now(), time.NewTimer(lag)
 	defer timer.Stop()
-	for due := time.Now().Add(lag); ; timer.Reset(time.Until(due)) {
+	for due := looked.Add(lag); ; timer.Reset(time.Until(due)) {
 		select {
 		case <-timer.C:
 		case <-d.stop:
 			return
+		}
+		if time.Since(looked) >= lag {
+			if looked = time.Now(); d.added.Swap(0) > flood {
+				due = looked.Add(lag)
+				continue
+			}
 		}
 		f, off, n, pause := d.next()
 		if f == nil {

@@ -139,6 +139,23 @@ func TestBusyDiskBlocksNoWriter(t *testing.T) {
 	})
 }
 
+func TestFloodIsWrittenAfterwards(t *testing.T) {
+	withFiles(t, 1, func(t *testing.T, k *kernel, d *Disk, files []vfs.File) {
+		p := make([]byte, 1<<20)
+		for i := range int64(3000) {
+			files[0].WriteAt(p, i<<20)
+			wait.Pass(time.Millisecond)
+		}
+		if _, bytes := k.take(); bytes > 0 {
+			t.Errorf("%d bytes during the flood", bytes)
+		}
+		wait.Pass(5 * time.Second)
+		if _, bytes := k.take(); bytes < 3*flood || bytes > 5*flood {
+			t.Errorf("%d MiB in the five seconds after it", bytes>>20)
+		}
+	})
+}
+
 func TestFileSystems(t *testing.T) {
 	for fsys, want := range map[vfs.FS]bool{vfs.OS{}: runtime.GOOS == "linux", vfs.NoSync{}: false, vfs.NewMem(nil): false} {
 		synctest.Test(t, func(t *testing.T) {
