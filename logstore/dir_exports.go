@@ -32,6 +32,14 @@ func (d *Dir) export(name string) error {
 	return d.save()
 }
 
+// exportStart is called before a log is emptied. Without the manifest, an older start would make flushed records look lost.
+func (l *Log) exportStart() error {
+	if l.recoveryPoint.Load() == 0 {
+		return nil
+	}
+	return l.dir.export(logStartFile)
+}
+
 // exportCleanings shows the cleaner's progress to tools that read its file. Many cleanings share one write.
 func (d *Dir) exportCleanings() {
 	if !d.exportsCleanings.Swap(true) {

@@ -32,7 +32,7 @@ type cutDisk struct {
 }
 
 func (h *history) watch(mem *vfs.Mem, op vfs.Op) error {
-	if mem == h.mem && op.Mutates() && !strings.Contains(op.Path, "/t-0") && (*historyTime > 0 || *historySeed != 0 || op.N%11 == 0) {
+	if mem == h.mem && op.Mutates() && !strings.Contains(op.Path, "/t-0") && (h.ran.allCuts || op.N%11 == 0) {
 		rng := rand.New(rand.NewPCG(h.cuts.seed, uint64(op.N))) // the sample must not change the history
 		h.cuts.disks = append(h.cuts.disks, cutDisk{mem.CrashClone(rng), op, rng, h.start})
 	}

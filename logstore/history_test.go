@@ -27,7 +27,7 @@ var (
 // failing operation, stop, kill and crash. It compares the log with a model, which is a list of batches. If a history
 // fails, the test prints its seed. The flag -seed replays this history.
 func TestHistories(t *testing.T) {
-	var ran tally
+	ran := tally{allCuts: *historyTime > 0 || *historySeed != 0}
 	if *historySeed != 0 {
 		runHistory(t, *historySeed, &ran)
 		return
@@ -50,6 +50,11 @@ func TestHistories(t *testing.T) {
 // A crash empties the log, and leaves a file of epochs from before its retention.
 func TestEmptiedLogWithOldEpochs(t *testing.T) { runHistory(t, 73152318473354, new(tally)) }
 
+// A power failure interrupts a full truncation, and the manifest is lost too.
+func TestEmptiedLogWithOldExports(t *testing.T) {
+	runHistory(t, 223474628993164, &tally{allCuts: true})
+}
+
 // firstSeed is new only in a long run, so that the result of make test depends on the code alone.
 func firstSeed() uint64 {
 	if *historyTime > 0 {
@@ -59,7 +64,10 @@ func firstSeed() uint64 {
 }
 
 // tally counts the events in all histories.
-type tally struct{ histories, steps, stops, kills, crashes, faults, offline, full, refused, asleep, slept, cuts, migrations int }
+type tally struct {
+	histories, steps, stops, kills, crashes, faults, offline, full, refused, asleep, slept, cuts, migrations int
+	allCuts                                                                                                  bool
+}
 
 func (n tally) String() string {
 	return fmt.Sprintf("%d histories of %d steps, %d stops, %d kills, %d crashes, %d injected faults of which %d took the directory offline, "+

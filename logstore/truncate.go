@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -127,7 +128,7 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	// Write the new log start to disk first. If the old start were still on disk after a crash, it could be above the new
 	// log end. Then the restarted broker would empty the log, and lose the records that were appended after the truncation.
 	l.logStart.Store(offset)
-	if err := l.dir.save(l); err != nil {
+	if err := cmp.Or(l.dir.save(l), l.exportStart()); err != nil {
 		l.logStart.Store(start)
 		return err
 	}
