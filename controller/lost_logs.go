@@ -112,6 +112,13 @@ func collectsOffers(p metadata.PartitionState) bool {
 // The function `end` returns the newest leader epoch and the end offset of a log, or -1 for what it does not have. It returns false if the
 // replica does not know yet that the partition has no leader, because the log can still change.
 func (c *Controller) OfferLogs(ctx context.Context, end func(t *metadata.Topic, partition int32) (epoch int32, offset int64, ok bool)) error {
+	return c.OfferLogsFrom(ctx, func(_ *metadata.Topic, _ int32, least int64) int64 { return least }, end)
+}
+
+// OfferLogsFrom is OfferLogs, and keeps deleted records deleted. `start` returns the start of a log, after raising it to `least`.
+func (c *Controller) OfferLogsFrom(ctx context.Context, start func(t *metadata.Topic, partition int32, least int64) int64,
+	end func(t *metadata.Topic, partition int32) (epoch int32, offset int64, ok bool),
+) error {
 	me, complete := c.opts.NodeID, len(c.Image().AwaitedBrokers()) == 0
 	asked := func(p metadata.PartitionState) bool {
 		return collectsOffers(p) && slices.Contains(p.Replicas, me) && !slices.Contains(p.BeganEmpty, me) && (complete || !p.Undecided())
@@ -121,7 +128,16 @@ func (c *Controller) OfferLogs(ctx context.Context, end func(t *metadata.Topic, 
 		b, _ := img.Broker(me)
 		epoch, offset, ok := end(t, partition)
 		offer := metadata.Offer{Replica: me, BrokerEpoch: b.Epoch, LeaderEpoch: epoch, End: offset}
-		if !ok || b.Unclean || b.Epoch != c.epoch.Load() || slices.Contains(p.Offers, offer) || p.Undecided() && len(img.AwaitedBrokers()) > 0 {
+		if !ok || b.Unclean || b.Epoch != c.epoch.Load() || p.Undecided() && len(img.AwaitedBrokers()) > 0 {
+			return p, false
+		}
+		if img.Format() >= metadata.Format5 && !p.Undecided() { // after a rebuild, the logs can have different histories
+			if best, ok := bestOffer(img, p); ok && best.Replica == me {
+				offer.Start = leastStart(p, best)
+			}
+			offer.Start = start(t, partition, offer.Start)
+		}
+		if slices.Contains(p.Offers, offer) {
 			return p, false
 		}
 		p.Offers = append(slices.DeleteFunc(slices.Clone(p.Offers), func(o metadata.Offer) bool { return o.Replica == me }), offer)
@@ -141,11 +157,28 @@ func (c *Controller) OfferLogs(ctx context.Context, end func(t *metadata.Topic, 
 // A later leader epoch alone does not make a log better than those in Crashed: the last leader can have committed records of an earlier epoch
 // without writing any itself. So another replica wins only with more of the same epoch, or with records of the last leader's own epoch.
 func longestLog(img *metadata.Image, p metadata.PartitionState) []int32 {
+	if best, ok := bestOffer(img, p); ok && best.Start >= leastStart(p, best) {
+		return []int32{best.Replica}
+	}
+	return nil
+}
+
+// leastStart returns the log start that a replica needs before it leads. If it was not in sync, it can have missed a deletion.
+func leastStart(p metadata.PartitionState, of metadata.Offer) (start int64) {
+	for _, o := range p.Offers {
+		if slices.Contains(p.Crashed, o.Replica) && !slices.Contains(p.Crashed, of.Replica) {
+			start = max(start, min(o.Start, of.End))
+		}
+	}
+	return start
+}
+
+func bestOffer(img *metadata.Image, p metadata.PartitionState) (best metadata.Offer, complete bool) {
 	if !collectsOffers(p) || len(p.Awaited) > 0 {
-		return nil
+		return best, false
 	}
 	notCrashed := func(id int32) bool { return !slices.Contains(p.Crashed, id) }
-	best, complete := metadata.Offer{LeaderEpoch: -1, End: -1}, false
+	best, complete = metadata.Offer{LeaderEpoch: -1, End: -1}, false
 	for _, id := range slices.Concat(without(lastLeader(p), notCrashed), p.Crashed, p.Replicas) {
 		b, registered := img.Broker(id)
 		crashed := !notCrashed(id)
@@ -154,7 +187,7 @@ func longestLog(img *metadata.Image, p metadata.PartitionState) []int32 {
 		}
 		i := slices.IndexFunc(p.Offers, func(o metadata.Offer) bool { return o.Replica == id && o.BrokerEpoch == b.Epoch })
 		if i < 0 {
-			return nil
+			return best, false
 		}
 		offer := p.Offers[i]
 		complete = complete || crashed && offer.End >= 0
@@ -169,8 +202,5 @@ func longestLog(img *metadata.Image, p metadata.PartitionState) []int32 {
 			best = offer
 		}
 	}
-	if !complete {
-		return nil
-	}
-	return []int32{best.Replica}
+	return best, complete
 }

@@ -21,6 +21,7 @@ func TestLongestLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	img := start(t, s, Options{NodeID: 9}).Image()
+	from := func(start int64, o metadata.Offer) metadata.Offer { o.Start = start; return o }
 	offer := func(id, epoch int32, end int64) metadata.Offer {
 		return metadata.Offer{Replica: id, BrokerEpoch: 1, LeaderEpoch: epoch, End: end}
 	}
@@ -34,6 +35,8 @@ func TestLongestLog(t *testing.T) {
 		"a later epoch beats more bytes":  {3, []metadata.Offer{offer(1, 6, 8), offer(2, 5, 10)}, "[1]"},
 		"an epoch before the last leader": {3, []metadata.Offer{offer(1, 5, 10), offer(2, 4, 10)}, "[2]"},
 		"retention has emptied a log":     {3, []metadata.Offer{offer(1, -1, 12), offer(2, 5, 10)}, "[1]"},
+		"the longest has missed a trim":   {3, []metadata.Offer{offer(1, 5, 12), from(7, offer(2, 5, 10))}, "[]"},
+		"the longest has made it up":      {3, []metadata.Offer{from(7, offer(1, 5, 12)), from(7, offer(2, 5, 10))}, "[1]"},
 		"a running broker has not spoken": {3, []metadata.Offer{offer(2, 5, 10)}, "[]"},
 		"a broker is starting":            {4, []metadata.Offer{offer(1, 5, 10), offer(2, 5, 10)}, "[]"},
 		"an offer is from an earlier run": {3, []metadata.Offer{{Replica: 1, End: 10}, offer(2, 5, 10)}, "[]"},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"blumfeld/controller/metadata"
 	"blumfeld/logstore"
 )
 
@@ -125,7 +126,23 @@ func (p *Partition) commitStart(leaderEpoch int32, start int64) (bool, error) {
 
 // inheritStart gives a log the start of another log of its partition, if that is higher.
 func inheritStart(log, from *logstore.Log) error {
-	start, own := from.Offsets().LogStart, log.Offsets()
+	return raiseStart(log, from.Offsets().LogStart)
+}
+
+// RaiseStart returns the log start of a partition without a leader, after raising it to `least`. A failure must not prevent the election.
+func (s *Set) RaiseStart(t *metadata.Topic, partition int32, least int64) int64 {
+	p, err := s.GetByID(t.ID, t.Name, partition)
+	if err != nil {
+		return least
+	}
+	if err := raiseStart(p.Log(), least); err != nil {
+		s.opts.Logger.Warn("deleted records can return, because the log start cannot be saved", "topic", t.Name, "partition", partition, "err", err)
+	}
+	return max(least, p.Log().Offsets().LogStart)
+}
+
+func raiseStart(log *logstore.Log, start int64) error {
+	own := log.Offsets()
 	switch {
 	case start <= own.LogStart:
 		return nil

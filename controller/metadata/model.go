@@ -104,6 +104,7 @@ type Offer struct {
 	BrokerEpoch int64 // the offer is valid only during this registration
 	LeaderEpoch int32 // the newest leader epoch in the log; -1: none
 	End         int64 // -1: the broker cannot open the log
+	Start       int64 // the log start, from Format5 on
 }
 
 // Equal reports whether two states are the same. It ignores ModRevision and Damaged.

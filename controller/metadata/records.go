@@ -61,7 +61,8 @@ func (p PartitionState) Encode() []byte {
 		m := appendInt(nil, 1, int64(o.Replica))
 		m = appendInt(m, 2, o.BrokerEpoch)
 		m = appendInt(m, 3, int64(o.LeaderEpoch))
-		b = appendBytes(b, 15, appendInt(m, 4, o.End))
+		m = appendInt(m, 4, o.End)
+		b = appendBytes(b, 15, appendInt(m, 5, o.Start))
 	}
 	return appendBool(b, 16, p.Automatic)
 }
@@ -101,7 +102,7 @@ func decodePartitionState(v []byte, rev int64) (p PartitionState, err error) {
 			p.Crashed = f.ints()
 		case 15:
 			var o Offer
-			f.err = decode(f.bytes, into{1: &o.Replica, 2: &o.BrokerEpoch, 3: &o.LeaderEpoch, 4: &o.End})
+			f.err = decode(f.bytes, into{1: &o.Replica, 2: &o.BrokerEpoch, 3: &o.LeaderEpoch, 4: &o.End, 5: &o.Start})
 			p.Offers = append(p.Offers, o)
 		case 16:
 			p.Automatic = f.bool()

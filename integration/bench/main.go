@@ -75,7 +75,7 @@ func main() {
 	flag.BoolVar(&o.alone, "alone", false, "run without Apache Kafka and the bare loop")
 	flag.StringVar(&o.kafka, "kafka", "compat/kafka/kafka", "the script that starts Apache Kafka and its tools")
 	flag.StringVar(&o.rows, "rows", "", "measure only these rows: names of sets or parts of row names, separated by commas. Sets: "+strings.Join(sets(rows()), ", "))
-	flag.DurationVar(&o.within, "within", 90*time.Minute, "time limit for all rows; rows that do not end in time keep their old figures")
+	flag.DurationVar(&o.within, "within", 120*time.Minute, "time limit for all rows; rows that do not end in time keep their old figures")
 	flag.StringVar(&o.profiles, "profiles", "", "measure nothing: write a CPU profile of Blumfeld for each row into this directory")
 	flag.StringVar(&o.report, "report", "", "write the highlights between the markers of this file, usually docs/performance.md, and beside it all figures (.csv) and the chart (.svg)")
 	flag.StringVar(&o.readme, "readme", "", "write the headlines between the markers of this file, usually README.md")

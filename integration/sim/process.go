@@ -197,7 +197,7 @@ func (p *process) offer() {
 	}
 	p.offering = true
 	p.start(time.Second, func(ctx context.Context) {
-		_ = p.controller.OfferLogs(ctx, p.set.LogEnd) // the next call tries again
+		_ = p.controller.OfferLogsFrom(ctx, p.set.RaiseStart, p.set.LogEnd) // the next call tries again
 		p.offering = false
 	})
 }
