@@ -60,14 +60,6 @@ func (d *Dir) Close() error {
 }
 
 func (d *Dir) close() error {
-	d.mu.Lock()
-	unchanged := d.catalog.changes == 0
-	d.mu.Unlock()
-	if d.Rebuilt() && unchanged && len(d.openLogs(true)) == 0 && d.Offline() == nil {
-		if left, err := d.firstUnrecovered(); err != nil || left != "" {
-			return err // a new manifest would hide from the next start that the old one is lost
-		}
-	}
 	if err := d.closeLogs(); err != nil {
 		return err
 	}

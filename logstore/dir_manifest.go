@@ -21,9 +21,8 @@ type manifestWriter struct {
 	format5     atomic.Bool
 	voucher     string // see migrate.go; "" if there is none
 	first, size int64  // the ends of the first frame and of the last; 0: the file must be written anew
-	rebuilt     bool
-	torn        bool  // there can be bytes after `size`
-	slack       int64 // the file is rewritten at twice its first size, plus this
+	torn        bool   // there can be bytes after `size`
+	slack       int64  // the file is rewritten at twice its first size, plus this
 }
 
 // readManifest fills the catalog. The error wraps manifest.ErrDamaged if the file is missing or of no use.

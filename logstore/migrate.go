@@ -34,8 +34,15 @@ func (d *Dir) UseFormat5() { d.manifest.format5.Store(true) }
 // Format5 reports whether UseFormat5 was called, in this run or an earlier one.
 func (d *Dir) Format5() bool { return d.manifest.format5.Load() }
 
-// Rebuilt reports whether this run has found the manifest missing or damaged. Then the directory has forgotten what SetListed has saved.
-func (d *Dir) Rebuilt() bool { return d.manifest.rebuilt }
+// Rebuilt reports whether the directory has lost its manifest, and with it what SetListed had saved. This lasts until the next whole list.
+func (d *Dir) Rebuilt() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.catalog.get(topicPartition{topic: noLog}).Loss != ""
+}
+
+// noLog is a topic that has no log here. Its record notes the loss of the list.
+const noLog = "__cluster_metadata"
 
 // loadCatalog reads the manifest, or else the checkpoint files.
 func (d *Dir) loadCatalog() error {
@@ -55,7 +62,9 @@ func (d *Dir) loadCatalog() error {
 			return cmp.Or(err, d.checkFingerprints())
 		}
 		d.logger.Warn("the manifest is rebuilt, and the logs are checked as after a crash", "file", d.file(manifestFile), "err", err)
-		d.cleanShutdown, d.manifest.rebuilt = false, true
+		if d.cleanShutdown = false; format5 {
+			d.catalog.slot(topicPartition{topic: noLog}).Loss = "the list of logs"
+		}
 	} else if _, err := d.fs.Stat(d.file(manifestFile)); err == nil {
 		d.logger.Info("the manifest is discarded, because the directory has files of an older version")
 	}

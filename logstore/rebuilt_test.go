@@ -11,10 +11,13 @@ func TestUnfinishedStartKeepsRebuilt(t *testing.T) {
 			must(t, mem.Remove("/data/"+cleanShutdownFile))
 		}
 		must(t, sure(openSummarizing(t, mem)).Close())
-		for _, want := range []bool{true, false} {
+		for i, want := range []bool{true, true, false} {
 			d, _ := openWhole(t, mem)
 			if d.Rebuilt() != want {
 				t.Errorf("killed %t: rebuilt is %t, want %t", killed, d.Rebuilt(), want)
+			}
+			if i == 1 {
+				must(t, d.SetListed(nil, true))
 			}
 			must(t, d.Close())
 		}

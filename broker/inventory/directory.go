@@ -104,10 +104,11 @@ func readDirectory(fsys vfs.FS, dir *logstore.Dir) *directory {
 		}
 	}
 	if d.inManifest = d.Format5(); d.inManifest && !d.offline() {
+		d.listed = !d.Rebuilt()
 		for f, loss := range d.Listed() {
 			e := entry{topic: f.Topic}
 			e.lost, _ = parseLoss(loss)
-			d.entries[replica.Key{Topic: f.TopicID, Partition: f.Partition}], d.listed = e, true
+			d.entries[replica.Key{Topic: f.TopicID, Partition: f.Partition}] = e
 		}
 	}
 	d.unread = d.offline()

@@ -232,6 +232,7 @@ func (v *Inventory) listReplicas(s *survey) (err error) {
 	for at, d := range v.dirs {
 		if !d.offline() {
 			d.setEntries(entries[at])
+			d.stale = d.stale || d.Rebuilt()
 			err = errors.Join(err, d.saveEntries())
 		}
 	}

@@ -96,7 +96,7 @@ func (s *survey) addTraces(image *metadata.Image, at int, d *directory) {
 		e, listed := d.entries[key]
 		if hosted && (f.TopicID == t.ID || f.TopicID == [16]byte{} && (listed || !d.listed && d.hasFlushed(f))) {
 			// Without the list, only the cluster remembers a loss, and nothing shows that the files are back.
-			old := e.loss().Cause == disks.OldCopy || d.Rebuilt() && !listed && s.facts.Replicas[i].Awaited
+			old := e.loss().Cause == disks.OldCopy || !listed && s.facts.Replicas[i].Awaited && d.Rebuilt()
 			s.facts.Replicas[i].Logs = append(s.facts.Replicas[i].Logs, disks.Log{Dir: at, Old: old})
 		} else if hosted {
 			taken[i] = true

@@ -112,3 +112,14 @@ func TestSameSteps(t *testing.T) {
 		}
 	}
 }
+
+func TestSeedsThatHaveFailed(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"the longest log has missed a deletion":          170822291041606,
+		"a topic is created again while a list is empty": 155296347431167,
+	} {
+		if err := Run(Options{Seed: seed}); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
