@@ -74,7 +74,8 @@ func (d *Dir) writeFile(name string, contents []byte) error {
 	if err != nil {
 		return err
 	}
-	if err = truncateLeftover(f); err == nil && len(contents) > 0 {
+	// After a truncation, ext4 begins to write the file when it is closed. Otherwise a stop would have to write them all.
+	if err = f.Truncate(0); err == nil && len(contents) > 0 {
 		_, err = f.WriteAt(contents, 0)
 	}
 	return cmp.Or(err, f.Close())
