@@ -75,9 +75,5 @@ var chapters = []chapter{
 			row: "each broker is killed once (SIGKILL) while producers with their defaults write", figure: "longest pause of the Java producer in ms, median of the three faults"},
 		{name: "a broker hangs: time to new leaders", unit: "ms",
 			row: "a broker hangs (SIGSTOP)", figure: "ms until Metadata shows new leaders, median of the three faults"},
-		{name: "produce p99 before a fourth broker joins", unit: "ms",
-			row: "producers while a fourth broker gets its share", figure: "p99 before, ms"},
-		{name: "produce p99 while replicas move to it", unit: "ms",
-			row: "producers while a fourth broker gets its share", figure: "p99 while balancing, ms"},
 	}},
 }

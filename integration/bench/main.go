@@ -65,7 +65,7 @@ func main() {
 	flag.IntVar(&o.pairs, "pairs", 3, "how often each row runs on both brokers")
 	flag.IntVar(&o.records, "records", 200_000, "number of records, of 1 KiB each, in the rows with Kafka's performance tools")
 	flag.IntVar(&o.bytes, "bytes", 512<<20, "bytes of values in each produce and fetch row that does not use Kafka's performance tools")
-	flag.IntVar(&o.balanced, "balanced", 5<<30, "bytes that move to a new broker in the row about balancing; the disk needs five times as much")
+	flag.IntVar(&o.balanced, "balanced", 5<<30, "bytes that move to a new broker in the row about balancing; the disk needs five times as much, and 8 GiB more")
 	flag.DurationVar(&o.sustained, "sustained", sustainedPeriod, "length of the row with a steady 40 MB/s, whose name does not change; the disk needs 120 MB for each second")
 	flag.IntVar(&o.partitions, "partitions", idlePartitions, "number of idle partitions in their row, whose name does not change")
 	flag.DurationVar(&o.warmUp, "warm-up", warmUpLimit, "longest warm-up of a broker for a row")
