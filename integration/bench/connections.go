@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"sync"
 	"time"
 
@@ -173,18 +172,10 @@ func poll(w *wire, topic string, got []sync.WaitGroup) error {
 
 // connectionMemoryRow needs a new broker: an old one has free memory, and a JVM has its whole heap from the start.
 func connectionMemoryRow() row {
-	return row{set: "sizing", own: true, noWarmUp: true, name: "a new broker gets " + show(manyConnections) + " connections with one request each", run: connectionMemory}
+	return row{set: "sizing", own: true, noWarmUp: true, name: "a new broker gets " + show(manyConnections) + " connections with one request each", run: onNewBroker(connectionMemory)}
 }
 
-func connectionMemory(ctx context.Context, _ load, program *broker) (list []measured, err error) {
-	b, err := newBlumfeld(program.binary, program.dir)
-	if err == nil {
-		err = b.start(ctx)
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, b.kill(ctx), os.RemoveAll(program.dir)) }()
+func connectionMemory(ctx context.Context, _ load, b *broker) ([]measured, error) {
 	before, err := b.usage()
 	if err != nil {
 		return nil, err
