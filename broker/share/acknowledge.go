@@ -2,6 +2,7 @@ package share
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,16 +30,8 @@ const (
 // Acknowledge does not check the Types. So the caller has to make sure that each Types has one element, or one for each record, and that
 // all types are valid.
 func (w *Window) Acknowledge(member string, acks []Acknowledgement, c *Config, now time.Time) error {
-	last := w.start - 1
-	for i := range acks {
-		a := &acks[i]
-		if a.Last < w.start {
-			continue
-		}
-		if err := w.check(member, a, last, c); err != nil {
-			return err
-		}
-		last = a.Last
+	if err := w.checkAll(member, acks, c); err != nil {
+		return err
 	}
 	for i := range acks {
 		a := &acks[i]
@@ -55,6 +48,32 @@ func (w *Window) Acknowledge(member string, acks []Acknowledgement, c *Config, n
 		}
 	}
 	return nil
+}
+
+func (w *Window) checkAll(member string, acks []Acknowledgement, c *Config) error {
+	last := w.start - 1
+	for i := range acks {
+		a := &acks[i]
+		if a.Last < w.start {
+			continue
+		}
+		if err := w.check(member, a, last, c); err != nil {
+			return err
+		}
+		last = a.Last
+	}
+	return nil
+}
+
+// Redeliverable reports whether valid acknowledgements accept a record, and Leave would give up no record of the member.
+func (w *Window) Redeliverable(member string, acks []Acknowledgement, c *Config) bool {
+	for i := range w.runs {
+		if r := &w.runs[i]; r.state == acquired && r.member == member && r.count >= c.MaxDeliveries {
+			return false
+		}
+	}
+	accepts := func(a Acknowledgement) bool { return a.Last >= w.start && slices.Contains(a.Types, Accept) }
+	return slices.ContainsFunc(acks, accepts) && w.checkAll(member, acks, c) == nil
 }
 
 // refuse returns an error with Kafka's message and error code for the member.

@@ -54,6 +54,7 @@ type (
 type JoinRequest struct {
 	Group string
 	classic.JoinRequest
+	Origin
 }
 
 // SyncRequest is a SyncGroup request.
@@ -66,6 +67,7 @@ type SyncRequest struct {
 type HeartbeatRequest struct {
 	Group string
 	classic.Sender
+	Origin
 }
 
 // LeaveRequest is a LeaveGroup request.
@@ -102,6 +104,7 @@ type CommitRequest struct {
 	OldVersion      bool   // the version of the request does not know consumer groups
 	RetentionMs     *int64 // the time after which these offsets expire; nil: Config.OffsetsRetentionMs applies
 	Offsets         []OffsetToCommit
+	Origin
 }
 
 // CommitResponse has an error or nil for each offset of the request. The error is GroupIDNotFound if the request has a generation and the group

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/controller/group/classic"
+	"blumfeld/internal/grouphistory"
 )
 
 type (
@@ -19,8 +20,9 @@ type (
 		req *SyncRequest
 	}
 	heartbeatEvent struct {
-		to  *waiter[error]
-		req *HeartbeatRequest
+		to          *waiter[error]
+		req         *HeartbeatRequest
+		rebalanceBy string // the name of a rule; "": none
 	}
 )
 
@@ -52,6 +54,8 @@ func (r *JoinRequest) handle(s *core, w *waiter[JoinResponse]) {
 		w.Fail(err)
 		return
 	}
+	s.software = r.Software
+	s.hear(g, r.MemberID, r.Software)
 	s.step(g, joinEvent{w, r})
 }
 
@@ -62,7 +66,7 @@ func (r *SyncRequest) handle(s *core, w *waiter[SyncResponse]) {
 
 func (r *HeartbeatRequest) failed(err error) error { return err }
 func (r *HeartbeatRequest) handle(s *core, w *waiter[error]) {
-	stepMember[joinable](s, w, r.Group, heartbeatEvent{w, r})
+	stepMember[joinable](s, w, r.Group, heartbeatEvent{w, r, s.beforeHeartbeat(r.Group, r.MemberID, r.Generation, r.Origin)})
 }
 
 // failed returns a response with an error for the whole request. But if the group does
@@ -110,6 +114,15 @@ func (k *classicKind) failWaiting(err error) []reply {
 	return k.effects().replies
 }
 
+func (k *classicKind) settled() bool { return k.State() == classic.Stable }
+
+func (k *classicKind) observe(id string) grouphistory.Member { return k.Observe(id) }
+
+func (k *classicKind) remove(id string, cause grouphistory.Cause, reason string, now time.Time) effects {
+	k.Remove(id, cause, reason, now)
+	return k.effects()
+}
+
 func (k *classicKind) step(ev event, now time.Time) effects {
 	switch ev := ev.(type) {
 	case joinEvent:
@@ -117,6 +130,9 @@ func (k *classicKind) step(ev event, now time.Time) effects {
 	case syncEvent:
 		k.Sync(&ev.req.SyncRequest, ev.to, now)
 	case heartbeatEvent:
+		if ev.rebalanceBy != "" {
+			k.Rebalance(ev.req.MemberID, ev.rebalanceBy, now)
+		}
 		return k.effects(ev.to.with(k.Heartbeat(&ev.req.Sender, now)))
 	case leaveEvent:
 		return k.effects(ev.to.with(LeaveResponse{Members: k.Leave(ev.req.Members, now)}))

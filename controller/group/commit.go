@@ -1,6 +1,7 @@
 package group
 
 import (
+	"errors"
 	"math"
 	"slices"
 	"unicode/utf8"
@@ -23,10 +24,10 @@ func (r *CommitRequest) handle(s *core, w *waiter[CommitResponse]) {
 	case g != nil && g.mustStoreBefore(r) && s.waitForChanges(g, w):
 		return
 	case g != nil:
-		err = g.kind.checkCommit(r, false, s.now)
+		err = s.admitCommit(g, r, false)
 	}
 	if err != nil {
-		w.Fail(err)
+		s.refuseCommit(g, w, err)
 		return
 	}
 	if g != nil {
@@ -35,6 +36,28 @@ func (r *CommitRequest) handle(s *core, w *waiter[CommitResponse]) {
 	var errs []error
 	errs, p.gathered.records = s.checkOffsets(r, p.gathered.records)
 	s.replyOnceAppended(p, w.with(CommitResponse{errs}))
+}
+
+// errEvicted is the result of admitCommit if a rule has removed the member.
+var errEvicted = errors.New("evicted")
+
+// admitCommit returns an error if the request must not commit offsets now.
+func (s *core) admitCommit(g *group, r *CommitRequest, transactional bool) error {
+	err := g.kind.checkCommit(r, transactional, s.now)
+	if err == nil && s.redeliver(g, r) {
+		return errEvicted
+	}
+	s.noteCommit(g, r, err)
+	return err
+}
+
+// refuseCommit answers a commit with an error. A member learns of its removal only when this is stored: another coordinator would still know it.
+func (s *core) refuseCommit(g *group, w *waiter[CommitResponse], err error) {
+	if err != errEvicted {
+		w.Fail(err)
+		return
+	}
+	s.apply(g, effects{replies: []reply{w.with(w.request.failed(kerr.UnknownMemberID))}})
 }
 
 // ofMember returns the part of the request that package membership needs.

@@ -27,7 +27,7 @@ func (k *consumerKind) onJoin(ev joinEvent, now time.Time) effects {
 	}
 	h := &consumer.Heartbeat{
 		MemberID: id, InstanceID: r.InstanceID, ClientID: r.ClientID, ClientHost: r.ClientHost, RebalanceMs: r.RebalanceTimeoutMs, Pattern: new(""),
-		Classic: &consumer.Classic{SessionMs: r.SessionTimeoutMs, Protocols: r.Protocols}, MaxBytes: k.opts.maxBytes,
+		Classic: &consumer.Classic{SessionMs: r.SessionTimeoutMs, Protocols: r.Protocols}, MaxBytes: k.opts.maxBytes, Reason: r.Reason,
 	}
 	if err := k.CheckJoin(h, cfg); err != nil {
 		return refuse("", err)
@@ -74,6 +74,9 @@ func (k *consumerKind) onSync(ev syncEvent, now time.Time) effects {
 
 // onHeartbeat handles a Heartbeat request.
 func (k *consumerKind) onHeartbeat(ev heartbeatEvent, now time.Time) effects {
+	if ev.rebalanceBy != "" {
+		k.Revoke(ev.req.MemberID, ev.rebalanceBy)
+	}
 	err := k.ClassicHeartbeat(&ev.req.Sender, k.opts.Topics(), k.config(), now)
 	return effects{changes: k.changes(), replies: []reply{ev.to.with(err)}}
 }

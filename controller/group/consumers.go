@@ -8,6 +8,7 @@ import (
 
 	"blumfeld/controller/group/classic"
 	"blumfeld/controller/group/consumer"
+	"blumfeld/internal/grouphistory"
 )
 
 // The names of package consumer that the users of a Coordinator need.
@@ -26,6 +27,7 @@ type (
 type ConsumerHeartbeatRequest struct {
 	Group string
 	consumer.Heartbeat
+	Origin
 }
 
 // ConsumerHeartbeatResponse is the response to a ConsumerHeartbeatRequest.
@@ -60,7 +62,7 @@ func (r *ConsumerHeartbeatRequest) failed(err error) ConsumerHeartbeatResponse {
 }
 
 func (r *ConsumerHeartbeatRequest) handle(s *core, w *waiter[ConsumerHeartbeatResponse]) {
-	r.MaxBytes = s.maxBytes
+	r.MaxBytes, r.RevokeBy = s.maxBytes, s.beforeHeartbeat(r.Group, r.MemberID, r.Epoch, r.Origin)
 	create := func(g *group) (*consumerKind, error) { return s.newConsumers(g, r) }
 	g := stepHeartbeat(s, w, r.Group, create, func(k *consumerKind) (reply, error) {
 		answer, err := k.Heartbeat(&r.Heartbeat, s.opts.Topics(), k.config(), s.now)
@@ -81,6 +83,8 @@ func (s *core) newConsumers(g *group, r *ConsumerHeartbeatRequest) (*consumerKin
 		return nil, notFound("Group %s not found.", r.Group)
 	case g == nil && !joins:
 		return nil, notFound("Consumer group %s not found.", r.Group)
+	case classic && r.Epoch > 0 && g.evicted(r.MemberID):
+		return nil, kerr.UnknownMemberID // the group has become classic without this member, whose client would stop after the next error
 	case g != nil && (!joins || !classic):
 		return nil, notFound("Group %s is not a consumer group.", r.Group)
 	case s.recovering():
@@ -111,6 +115,15 @@ func (k *consumerKind) acceptsJoin() bool   { return !k.Empty() }
 func (k *consumerKind) mayExpire() bool     { return k.Empty() }
 func (k *consumerKind) wakeTime() time.Time { return k.WakeAt() }
 
+func (k *consumerKind) settled() bool { return k.State() == "Stable" }
+
+func (k *consumerKind) observe(id string) grouphistory.Member { return k.Observe(id, k.opts.Topics()) }
+
+func (k *consumerKind) remove(id string, cause grouphistory.Cause, reason string, _ time.Time) effects {
+	k.Remove(id, cause, reason)
+	return effects{changes: k.changes()}
+}
+
 func (k *consumerKind) step(ev event, now time.Time) effects {
 	switch ev := ev.(type) {
 	case joinEvent:
@@ -124,7 +137,7 @@ func (k *consumerKind) step(ev event, now time.Time) effects {
 	case leaveEvent:
 		list := make([]LeftMember, len(ev.req.Members))
 		for i, m := range ev.req.Members {
-			list[i] = LeftMember{MemberID: m.MemberID, InstanceID: m.InstanceID, Err: k.Leave(m.MemberID, m.InstanceID)}
+			list[i] = LeftMember{MemberID: m.MemberID, InstanceID: m.InstanceID, Err: k.LeaveAs(m)}
 		}
 		return k.maybeDowngrade(now, ev.to.with(LeaveResponse{Members: list}))
 	case tooLargeEvent:

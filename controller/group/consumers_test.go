@@ -27,11 +27,11 @@ func (oneTopic) Count() int                                { return 1 }
 func withTopic(o *Options) { o.Topics = func() Topics { return oneTopic{} } }
 
 func join848(group, member string) ConsumerHeartbeatRequest {
-	return ConsumerHeartbeatRequest{group, consumer.Heartbeat{MemberID: member, RebalanceMs: 60_000, Topics: []string{"t"}, Owned: []ConsumerPartition{}}}
+	return ConsumerHeartbeatRequest{Group: group, Heartbeat: consumer.Heartbeat{MemberID: member, RebalanceMs: 60_000, Topics: []string{"t"}, Owned: []ConsumerPartition{}}}
 }
 
 func beat848(group, member string, epoch int32) ConsumerHeartbeatRequest {
-	return ConsumerHeartbeatRequest{group, consumer.Heartbeat{MemberID: member, Epoch: epoch, RebalanceMs: -1}}
+	return ConsumerHeartbeatRequest{Group: group, Heartbeat: consumer.Heartbeat{MemberID: member, Epoch: epoch, RebalanceMs: -1}}
 }
 
 func mustBeat(t testing.TB, c *Coordinator, r ConsumerHeartbeatRequest) ConsumerHeartbeatResponse {

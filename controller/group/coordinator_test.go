@@ -64,7 +64,7 @@ func TestRejectedRequests(t *testing.T) {
 	if errs := commit(t, c, "g", "", -1, OffsetToCommit{Topic: "t", Offset: 1, Metadata: large[1:]}); errs[0] != nil {
 		t.Errorf("commit with the largest metadata: %v", errs)
 	}
-	waiting := c.Join(JoinRequest{"p", classic.JoinRequest{SessionTimeoutMs: 6000, ProtocolType: "x", Protocols: []Protocol{{Name: "p"}}}})
+	waiting := c.Join(JoinRequest{Group: "p", JoinRequest: classic.JoinRequest{SessionTimeoutMs: 6000, ProtocolType: "x", Protocols: []Protocol{{Name: "p"}}}})
 	var wg sync.WaitGroup
 	wg.Go(c.Close)
 	if j := await(t, waiting); j.Err != nil && !errors.Is(j.Err, kerr.NotCoordinator) {
@@ -122,7 +122,7 @@ func TestConcurrentRequests(t *testing.T) {
 				r.RequireKnownMemberID = false
 				select {
 				case j := <-c.Join(r):
-					c.Heartbeat(HeartbeatRequest{group, classic.Sender{MemberID: j.MemberID, Generation: j.Generation}})
+					c.Heartbeat(HeartbeatRequest{Group: group, Sender: classic.Sender{MemberID: j.MemberID, Generation: j.Generation}})
 					<-c.Leave(LeaveRequest{Group: group, Members: []LeavingMember{{MemberID: j.MemberID}}})
 				default: // this client does not wait for the response
 				}

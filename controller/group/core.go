@@ -8,6 +8,7 @@ import (
 
 	"blumfeld/controller/group/membership"
 	"blumfeld/controller/shard"
+	"blumfeld/internal/grouphistory"
 )
 
 // core owns all groups that this process coordinates. It never waits for the store: another goroutine writes one batch at a time.
@@ -32,6 +33,11 @@ type core struct {
 	batch      *batch          // the batch that is being written; nil: none
 	now        time.Time       // time of this turn
 	stateEpoch int32           // the highest epoch with which this process has initialized the state of a share partition
+
+	book     grouphistory.Book
+	software string // of the client whose join or heartbeat is being handled
+	lines    allowance
+	unlogged int // events since the last line in the log
 
 	loadedPartitions shard.Loaded
 	readers          chan struct{} // has an element for each partition that is being read; its capacity limits their number
@@ -165,6 +171,9 @@ func (s *core) setKind(p *partition, g *group, id string, k kind, c *changes) *g
 
 func (s *core) drop(g *group) {
 	s.alarms.Clear(&g.alarm)
+	if g.past != nil {
+		s.book.Forget(&g.past.log)
+	}
 	if s.groups[g.id] == g {
 		delete(s.groups, g.id)
 	}
@@ -176,8 +185,13 @@ func (s *core) step(g *group, ev event) {
 
 // apply queues the changes of a step for the store. It sends the replies as soon as the store has the state that they report.
 func (s *core) apply(g *group, e effects) {
+	events := g.kind.TakeEvents()
 	if e.successor != nil {
 		g.kind = e.successor
+		events = append(events, g.kind.TakeEvents()...)
+	}
+	if len(events) > 0 || e.changes != nil {
+		s.record(g, events)
 	}
 	if e.changes != nil {
 		g.work.changes = g.work.changes.merge(e.changes)

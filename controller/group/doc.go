@@ -64,6 +64,13 @@
 // machine of such a group. An empty classic group can become a streams group, and an empty streams group can become a classic group. In both cases
 // the group keeps its offsets. The rules for commits are those of consumer groups. As in Kafka, LeaveGroup cannot remove a member.
 //
+// # History and faults
+//
+// A state machine notes who joins, leaves or is removed, and why. After each step the core takes these events, adds times, and notices the end of
+// a rebalance. So the history survives a change of the group's kind. It is only in memory, and begins when the partition is loaded.
+//
+// A request can bring [Faults]. They change the state machine, as a timeout would, and the request then gets the answer that follows from this.
+//
 // # Keys
 //
 //	groups/owner/<partition>                 the process that owns the groups of a partition

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/controller/shard"
+	"blumfeld/internal/grouphistory"
 )
 
 // recovering reports whether groups have to be read again after a failed write. Until they have been read, nothing is written to
@@ -54,7 +55,11 @@ func (s *core) replaceFailed(failed, g *group) {
 		return // this process has given up the group's partition
 	}
 	p := failed.partition
-	delete(s.groups, failed.id)
+	if g != nil {
+		g.past, failed.past = failed.past, nil
+		s.add(g, grouphistory.Event{Kind: grouphistory.Reloaded})
+	}
+	s.drop(failed)
 	switch {
 	case g != nil:
 		s.adopt(p, g)

@@ -100,7 +100,7 @@ func await[T any](t testing.TB, ch <-chan T) T {
 }
 
 func consumerJoin(group, client, memberID string, topics ...string) JoinRequest {
-	return JoinRequest{group, classic.JoinRequest{MemberID: memberID, ClientID: client, ClientHost: "/127.0.0.1", SessionTimeoutMs: 10_000,
+	return JoinRequest{Group: group, JoinRequest: classic.JoinRequest{MemberID: memberID, ClientID: client, ClientHost: "/127.0.0.1", SessionTimeoutMs: 10_000,
 		RebalanceTimeoutMs: 60_000, ProtocolType: "consumer", Protocols: []Protocol{{Name: "range", Metadata: subscription(topics...)}},
 		RequireKnownMemberID: true, SupportsSkipAssignment: true}}
 }
@@ -146,7 +146,7 @@ func commit(t testing.TB, c *Coordinator, group, member string, generation int32
 
 func heartbeat(t testing.TB, c *Coordinator, group, member string, generation int32) error {
 	t.Helper()
-	return await(t, c.Heartbeat(HeartbeatRequest{group, classic.Sender{MemberID: member, Generation: generation}}))
+	return await(t, c.Heartbeat(HeartbeatRequest{Group: group, Sender: classic.Sender{MemberID: member, Generation: generation}}))
 }
 
 func offsets(t testing.TB, c *Coordinator, group string) []CommittedOffset {

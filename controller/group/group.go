@@ -22,6 +22,7 @@ type group struct {
 	failed        bool // a write failed; the group cannot be used until it has been read again
 	unfinished    bool // the store has members of the group, but no head: a failure has interrupted the first write, and no client knows the group
 	alarm         shard.Alarm[*group]
+	past          *past // nil: nothing has happened yet
 }
 
 func (g *group) prefix() string { return groupPrefix(g.partition.id, g.id) }

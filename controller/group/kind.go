@@ -9,6 +9,7 @@ import (
 
 	"blumfeld/controller/group/classic"
 	"blumfeld/controller/group/membership"
+	"blumfeld/internal/grouphistory"
 )
 
 // kind is the part of a group that depends on the protocol of its members: the state machine of the members, and the rules for requests that
@@ -39,6 +40,20 @@ type kind interface {
 	cleanup() (*changes, func(context.Context) error)
 
 	offsetRules
+	memberRules
+}
+
+// memberRules are what the history and the faults need of a kind.
+type memberRules interface {
+	TakeEvents() []grouphistory.Event
+	MemberIDs() []string
+	// AtWork reports whether a member has this generation or epoch, and takes part in no rebalance.
+	AtWork(id string, epoch int32) bool
+	// settled reports whether all members have their partitions.
+	settled() bool
+	// observe and remove need a member that exists.
+	observe(id string) grouphistory.Member
+	remove(id string, cause grouphistory.Cause, reason string, now time.Time) effects
 }
 
 // offsetRules are the rules of a kind for the group's offsets.

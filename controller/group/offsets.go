@@ -111,6 +111,15 @@ func (t *offsetTable) EndTxn(producerID int64, commit bool) {
 
 func (g *groupOffsets) empty() bool { return len(g.committed) == 0 && len(g.pending) == 0 }
 
+// raisedBy reports whether an offset is beyond the committed one, or beyond 0 if there is none. g can be nil.
+func (g *groupOffsets) raisedBy(o *OffsetToCommit) bool {
+	var old storedOffset
+	if g != nil {
+		old, _ = g.committed.at(blockOf(o.Topic, o.Partition))
+	}
+	return o.Offset > old.offset
+}
+
 func (g *groupOffsets) dropPending(producerID int64) {
 	delete(g.pending, producerID)
 	if len(g.pending) == 0 {

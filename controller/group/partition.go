@@ -19,6 +19,7 @@ type partition struct {
 	cancel context.CancelFunc
 
 	offsets  *offsetTable // result of all committed records; nil while the partition is being loaded
+	loadedAt time.Time    // the histories of its groups begin here
 	gathered gathered
 	inFlight []*appended // appends that are not applied yet, the oldest first
 	// committing has the number of commits in inFlight for each group. Consecutive commits of one group in an append count as one.
@@ -126,6 +127,7 @@ func (s *core) loaded(p *partition, groups map[string]*group, table *offsetTable
 		return
 	}
 	p.offsets, p.published, table.publication = table, table.publication, publication{}
+	p.loadedAt = s.now
 	for id := range p.published.inLog {
 		if groups[id] == nil {
 			s.publish(p, id, nil)
@@ -152,6 +154,7 @@ func (s *core) loaded(p *partition, groups map[string]*group, table *offsetTable
 func (s *core) adopt(p *partition, g *group) {
 	g.partition = p
 	s.groups[g.id] = g
+	s.watch(g)
 	s.schedule(g)
 	s.publishLoaded(g)
 	if g.unfinished && p.offsets.groups[g.id] == nil {

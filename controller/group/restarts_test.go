@@ -223,7 +223,7 @@ func testRestartsUnderLoad(t *testing.T) {
 			// Fake time passes only while all clients pause or wait.
 			for !stop.Load() && backoff.Sleep(t.Context(), time.Millisecond) {
 				c := current.Load()
-				r := JoinRequest{"g", classic.JoinRequest{MemberID: id, ClientID: fmt.Sprint("c", w), SessionTimeoutMs: 300, RebalanceTimeoutMs: 500,
+				r := JoinRequest{Group: "g", JoinRequest: classic.JoinRequest{MemberID: id, ClientID: fmt.Sprint("c", w), SessionTimeoutMs: 300, RebalanceTimeoutMs: 500,
 					ProtocolType: "consumer", Protocols: []Protocol{{Name: "range", Metadata: subscription("t")}}, RequireKnownMemberID: true}}
 				j := <-c.Join(r)
 				switch {

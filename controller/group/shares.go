@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/controller/group/share"
+	"blumfeld/internal/grouphistory"
 )
 
 // The names of package share that the users of a Coordinator need.
@@ -37,6 +38,7 @@ type ShareStates interface {
 type ShareHeartbeatRequest struct {
 	Group string
 	share.Heartbeat
+	Origin
 }
 
 // ShareHeartbeatResponse is the response to a ShareHeartbeatRequest.
@@ -67,7 +69,7 @@ func (r *ShareHeartbeatRequest) failed(err error) ShareHeartbeatResponse {
 }
 
 func (r *ShareHeartbeatRequest) handle(s *core, w *waiter[ShareHeartbeatResponse]) {
-	r.MaxBytes = s.maxBytes
+	r.MaxBytes, r.RevokeBy = s.maxBytes, s.beforeHeartbeat(r.Group, r.MemberID, r.Epoch, r.Origin)
 	create := func(g *group) (*shareKind, error) { return s.newShares(g, r) }
 	g := stepHeartbeat(s, w, r.Group, create, func(k *shareKind) (reply, error) {
 		answer, err := k.Heartbeat(&r.Heartbeat, s.opts.Topics(), k.config(), s.now)
@@ -172,6 +174,15 @@ func (k *shareKind) cleanup() (*changes, func(context.Context) error) {
 		return nil, nil
 	}
 	return k.changes(), func(ctx context.Context) error { return k.opts.ShareStates.Delete(ctx, k.id, gone) }
+}
+
+func (k *shareKind) settled() bool { return k.Settled(k.opts.Topics()) }
+
+func (k *shareKind) observe(id string) grouphistory.Member { return k.Observe(id, k.opts.Topics()) }
+
+func (k *shareKind) remove(id string, cause grouphistory.Cause, reason string, _ time.Time) effects {
+	k.Remove(id, cause, reason)
+	return effects{changes: k.changes()}
 }
 
 func (k *shareKind) step(ev event, now time.Time) effects {

@@ -52,11 +52,11 @@ func (s *shareStates) answer(t *testing.T, want string, err error) {
 }
 
 func joinShare(group, member string) ShareHeartbeatRequest {
-	return ShareHeartbeatRequest{group, share.Heartbeat{MemberID: member, Topics: []string{"t"}}}
+	return ShareHeartbeatRequest{Group: group, Heartbeat: share.Heartbeat{MemberID: member, Topics: []string{"t"}}}
 }
 
 func beatShare(group, member string, epoch int32) ShareHeartbeatRequest {
-	return ShareHeartbeatRequest{group, share.Heartbeat{MemberID: member, Epoch: epoch}}
+	return ShareHeartbeatRequest{Group: group, Heartbeat: share.Heartbeat{MemberID: member, Epoch: epoch}}
 }
 
 // awaitShares sends heartbeats until the member has partitions.

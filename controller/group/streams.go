@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/controller/group/streams"
+	"blumfeld/internal/grouphistory"
 )
 
 // StreamsConfig has the settings of a streams group.
@@ -15,6 +16,7 @@ type StreamsConfig = streams.Config
 type StreamsHeartbeatRequest struct {
 	Group string
 	streams.Heartbeat
+	Origin
 }
 
 // StreamsHeartbeatResponse is the response to a StreamsHeartbeatRequest.
@@ -46,7 +48,7 @@ func (r *StreamsHeartbeatRequest) failed(err error) StreamsHeartbeatResponse {
 }
 
 func (r *StreamsHeartbeatRequest) handle(s *core, w *waiter[StreamsHeartbeatResponse]) {
-	r.MaxBytes = s.maxBytes
+	r.MaxBytes, r.RevokeBy = s.maxBytes, s.beforeHeartbeat(r.Group, r.MemberID, r.Epoch, r.Origin)
 	create := func(g *group) (*streamsKind, error) { return s.newStreams(g, r) }
 	stepHeartbeat(s, w, r.Group, create, func(k *streamsKind) (reply, error) {
 		answer, err := k.Heartbeat(&r.Heartbeat, s.opts.Topics(), k.config(), s.now)
@@ -90,6 +92,15 @@ func (k *streamsKind) hasMembers() bool    { return !k.Empty() }
 func (k *streamsKind) mayChange() bool     { return k.Empty() }
 func (k *streamsKind) mayExpire() bool     { return k.Empty() }
 func (k *streamsKind) wakeTime() time.Time { return k.WakeAt() }
+
+func (k *streamsKind) settled() bool { return k.State() == "Stable" }
+
+func (k *streamsKind) observe(id string) grouphistory.Member { return k.Observe(id, k.opts.Topics()) }
+
+func (k *streamsKind) remove(id string, cause grouphistory.Cause, reason string, _ time.Time) effects {
+	k.Remove(id, cause, reason)
+	return effects{changes: k.changes()}
+}
 
 func (k *streamsKind) step(ev event, now time.Time) effects {
 	return stepWithoutLeave(k, ev, func() { k.Tick(k.config(), now) })

@@ -20,7 +20,7 @@ func joinStreams(t testing.TB, group, member string) StreamsHeartbeatRequest {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return StreamsHeartbeatRequest{group, streams.Heartbeat{MemberID: member, RebalanceMs: 60_000, Topology: topology, ProcessID: &member,
+	return StreamsHeartbeatRequest{Group: group, Heartbeat: streams.Heartbeat{MemberID: member, RebalanceMs: 60_000, Topology: topology, ProcessID: &member,
 		Endpoint: &streams.Endpoint{Host: member, Port: 80}, Tags: []streams.KeyValue{{Key: "zone", Value: "z"}}}}
 }
 
@@ -92,7 +92,7 @@ func TestStableStreamsGroupWritesNothing(t *testing.T) {
 	waitIdle(t, c)
 	before := writes.Load()
 	for range 100 {
-		beatStreams(t, c, StreamsHeartbeatRequest{"g", streams.Heartbeat{MemberID: "a", Epoch: 2, RebalanceMs: -1}})
+		beatStreams(t, c, StreamsHeartbeatRequest{Group: "g", Heartbeat: streams.Heartbeat{MemberID: "a", Epoch: 2, RebalanceMs: -1}})
 	}
 	waitIdle(t, c)
 	if n := writes.Load() - before; n != 0 {
@@ -110,7 +110,7 @@ func TestStreamsAndOtherGroups(t *testing.T) {
 		wantError(t, what, await(t, c.HeartbeatStreams(r)).Err, kerr.GroupIDNotFound)
 	}
 	refused("heartbeat in a classic group with members", joinStreams(t, "g", "a"))
-	refused("heartbeat without a group", StreamsHeartbeatRequest{"none", streams.Heartbeat{MemberID: "a", Epoch: 1}})
+	refused("heartbeat without a group", StreamsHeartbeatRequest{Group: "none", Heartbeat: streams.Heartbeat{MemberID: "a", Epoch: 1}})
 	await(t, c.Leave(LeaveRequest{Group: "g", Members: []LeavingMember{{MemberID: member}}}))
 	beatStreams(t, c, joinStreams(t, "g", "a"))
 	wantError(t, "JoinGroup in a streams group with members", await(t, c.Join(consumerJoin("g", "client", "", "t"))).Err, kerr.InconsistentGroupProtocol)
@@ -119,7 +119,7 @@ func TestStreamsAndOtherGroups(t *testing.T) {
 	wantError(t, "DeleteGroups", await(t, c.Delete([]string{"g"}))["g"], kerr.NonEmptyGroup)
 	left := await(t, c.Leave(LeaveRequest{Group: "g", Members: []LeavingMember{{MemberID: "a"}}})).Members
 	wantError(t, "LeaveGroup", left[0].Err, kerr.UnknownMemberID)
-	beatStreams(t, c, StreamsHeartbeatRequest{"g", streams.Heartbeat{MemberID: "a", Epoch: -1}})
+	beatStreams(t, c, StreamsHeartbeatRequest{Group: "g", Heartbeat: streams.Heartbeat{MemberID: "a", Epoch: -1}})
 	stableGroup(t, c, cl, "g", "t")
 	wantError(t, "description of a classic group", c.DescribeStreams("g").Err, kerr.GroupIDNotFound)
 }

@@ -11,13 +11,13 @@ func (r *TxnCommitRequest) handle(s *core, w *waiter[CommitResponse]) {
 	case g != nil && g.mustStoreBefore(&r.CommitRequest) && s.waitForChanges(g, w):
 		return
 	case g != nil:
-		err = g.kind.checkCommit(&r.CommitRequest, true, s.now)
+		err = s.admitCommit(g, &r.CommitRequest, true)
 	}
 	if err == nil && r.ProducerID < 0 {
 		err = kerr.InvalidProducerIDMapping
 	}
 	if err != nil {
-		w.Fail(err)
+		s.refuseCommit(g, w, err)
 		return
 	}
 	errs, records := s.checkOffsets(&r.CommitRequest, nil)

@@ -128,10 +128,7 @@ func (l *Leader) hasSessions(group string) bool {
 // The errors are the errors of [share.Window.Acknowledge], NOT_LEADER_OR_FOLLOWER, and UNKNOWN_TOPIC_OR_PARTITION if the leader does not
 // have the share partition.
 func (s *Session) Acknowledge(topic replica.TopicID, partition int32, acks []share.Acknowledgement, c *share.Config) (*Save, error) {
-	l := s.leader
-	l.mu.Lock()
-	p := l.partitions[share.Key{Group: s.group, TopicID: topic, Partition: partition}]
-	l.mu.Unlock()
+	p := s.find(topic, partition)
 	if p == nil {
 		return nil, kerr.UnknownTopicOrPartition
 	}
@@ -139,6 +136,27 @@ func (s *Session) Acknowledge(topic replica.TopicID, partition int32, acks []sha
 		return nil, storeError("write", err)
 	}
 	return p.acknowledge(s.member, acks, c)
+}
+
+func (s *Session) find(topic replica.TopicID, partition int32) *Partition {
+	s.leader.mu.Lock()
+	defer s.leader.mu.Unlock()
+	return s.leader.partitions[share.Key{Group: s.group, TopicID: topic, Partition: partition}]
+}
+
+// EndLocks ends the member's locks in a partition just before these acknowledgements, if `wanted` returns true. It calls `wanted`, which must not
+// wait, only if the records would then be delivered again.
+func (s *Session) EndLocks(topic replica.TopicID, partition int32, acks []share.Acknowledgement, c *share.Config, wanted func() bool) {
+	p := s.find(topic, partition)
+	if p == nil || p.replica.CheckLeader(p.epoch) != nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.err == nil && p.window != nil && p.window.Redeliverable(s.member, acks, c) && wanted() {
+		p.window.Leave(s.member, c)
+		p.changed(c)
+	}
 }
 
 // Update adds and removes partitions. It returns all partitions of the session. For each [Fetch], the result begins with another partition of the

@@ -3,6 +3,8 @@ package classic
 import (
 	"maps"
 	"time"
+
+	"blumfeld/internal/grouphistory"
 )
 
 // joinTimer ends the join phase.
@@ -37,6 +39,7 @@ func (g *Group) Tick(now time.Time) {
 			}
 		}
 		if g.state == Stable && len(g.members) > g.cfg.MaxSize {
+			g.note(nil, grouphistory.Rebalance, grouphistory.GroupFull, "")
 			g.prepareRebalance() // group.max.size is lower than before. The last members to join are rejected.
 		}
 	}
@@ -101,7 +104,16 @@ func (g *Group) onSessionExpired(m *member) {
 	if !m.isNew && (m.join != nil || m.sync != nil) {
 		return // the member waits for a response, and the response restarts the session
 	}
-	g.remove(m)
+	if m.isNew {
+		g.expel(m, grouphistory.JoinTimedOut, "")
+	} else {
+		g.expel(m, grouphistory.SessionExpired, "")
+	}
+}
+
+// expel removes a member that has not asked for it, and lets the others go on.
+func (g *Group) expel(m *member, cause grouphistory.Cause, reason string) {
+	g.remove(m, grouphistory.Removed, cause, reason)
 	switch g.state {
 	case Stable, CompletingRebalance:
 		g.prepareRebalance()

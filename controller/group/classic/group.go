@@ -1,6 +1,10 @@
 package classic
 
-import "time"
+import (
+	"time"
+
+	"blumfeld/internal/grouphistory"
+)
 
 // newMemberJoinTimeout is the longest time that the first JoinGroup of a new member waits. Kafka calls it
 // classicGroupNewMemberJoinTimeoutMs.
@@ -44,6 +48,7 @@ type Group struct {
 	wakeAt  time.Time // when the group needs the next call of Tick; zero: never
 	now     time.Time // the argument `now` of the current call
 	answers []Answer
+	events  []grouphistory.Event
 	unsaved *Snapshot // the state that has to be stored; nil: the store has it already
 }
 

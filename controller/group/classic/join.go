@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/internal/grouphistory"
 )
 
 // joining has the arguments of Join.
@@ -20,7 +22,7 @@ func (g *Group) Join(req *JoinRequest, to any, now time.Time) {
 	switch {
 	case !g.hasRoom(r.MemberID):
 		if m := g.byID[r.MemberID]; m != nil {
-			g.remove(m)
+			g.remove(m, grouphistory.Removed, grouphistory.GroupFull, "")
 		}
 		delete(g.pendingMembers, r.MemberID)
 		g.reject(r, "", kerr.GroupMaxSizeReached)
@@ -100,6 +102,7 @@ func (g *Group) addMember(r joining, id string) {
 			RebalanceMs: r.RebalanceTimeoutMs, SessionMs: r.SessionTimeoutMs, Protocols: r.Protocols},
 		join: r.to, isNew: true, deadline: g.wakeBy(g.now.Add(newMemberJoinTimeout)), minInitialDelayMs: r.MinInitialDelayMs,
 	})
+	g.note(g.byID[id], grouphistory.Joined, "", r.Reason)
 	g.rebalanceOrComplete()
 }
 
@@ -127,6 +130,7 @@ func (g *Group) joinExisting(r joining) {
 	default:
 		// A JoinGroup of the leader starts a rebalance in state Stable even if the metadata is unchanged. The leader sends it, for
 		// example, because a topic has new partitions.
+		g.noteRejoin(m, r)
 		g.updateMember(m, r)
 		g.rebalanceOrComplete()
 	}
@@ -160,6 +164,7 @@ func (g *Group) updateMember(m *member, r joining) {
 // (KIP-345). A Stable group needs no rebalance if its protocol does not change.
 func (g *Group) replaceStatic(r joining, m *member) {
 	oldLeader := g.leader
+	g.note(m, grouphistory.Removed, grouphistory.Replaced, "")
 	g.answerJoin(m, JoinResponse{Err: kerr.FencedInstanceID, Generation: -1, MemberID: m.ID})
 	g.answerSync(m, SyncResponse{Err: kerr.FencedInstanceID})
 	delete(g.byID, m.ID)
@@ -176,6 +181,9 @@ func (g *Group) replaceStatic(r joining, m *member) {
 	m.isNew = false
 	g.restartSession(m)
 	g.updateMember(m, r)
+	newcomer := *m // as in Kafka, the member itself keeps the client id and host of its first process
+	newcomer.ClientID, newcomer.ClientHost = r.ClientID, r.ClientHost
+	g.note(&newcomer, grouphistory.Joined, "", r.Reason)
 
 	switch {
 	case g.state == Stable && g.chooseProtocol() == g.protocol:

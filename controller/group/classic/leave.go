@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/internal/grouphistory"
 )
 
 // Leave handles LeaveGroup.
@@ -44,6 +46,10 @@ func (g *Group) leave(l LeavingMember) error {
 	} else if err := g.validate(id, l.InstanceID); err != nil {
 		return err
 	}
-	g.remove(g.byID[id])
+	if l.ByAdmin() {
+		g.remove(g.byID[id], grouphistory.Removed, grouphistory.Admin, l.Reason)
+	} else {
+		g.remove(g.byID[id], grouphistory.Left, "", l.Reason)
+	}
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/internal/grouphistory"
 )
 
 // Member is the part of a member's state that has to be stored.
@@ -121,7 +123,8 @@ func (g *Group) countProtocols(protocols []Protocol, delta int) {
 
 // remove removes a member and answers its waiting requests with UNKNOWN_MEMBER_ID. A client that is still alive then joins
 // again. (Kafka never answers the waiting SyncGroup of a removed member.)
-func (g *Group) remove(m *member) {
+func (g *Group) remove(m *member, kind grouphistory.Kind, cause grouphistory.Cause, reason string) {
+	g.note(m, kind, cause, reason)
 	g.answerJoin(m, JoinResponse{Err: kerr.UnknownMemberID, Generation: -1})
 	g.answerSync(m, SyncResponse{Err: kerr.UnknownMemberID})
 	g.members = slices.DeleteFunc(g.members, func(o *member) bool { return o == m })

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/internal/grouphistory"
 )
 
 // rebalanceOrComplete starts a rebalance. If the group is already in PreparingRebalance, rebalanceOrComplete ends the join phase
@@ -83,7 +85,7 @@ func (g *Group) completeJoin() {
 		}
 	}
 	for _, m := range absent {
-		g.remove(m)
+		g.remove(m, grouphistory.Removed, grouphistory.MissedRebalance, "")
 	}
 	if len(g.members) > 0 && !g.electLeader() {
 		// Only static members are left, and none has joined. Wait until one joins or all sessions end. The minimum of 1 s prevents a

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/internal/grouphistory"
 )
 
 // Sync handles a SyncGroup request. The answer can have to wait for the leader, so TakeAnswers returns it, now or after a later call. The field To
@@ -75,7 +77,7 @@ func (g *Group) onSyncTimer() {
 		}
 	}
 	for _, m := range absent {
-		g.remove(m)
+		g.remove(m, grouphistory.Removed, grouphistory.MissedRebalance, "")
 	}
 	g.prepareRebalance()
 }
@@ -88,6 +90,7 @@ func (g *Group) TooLarge(now time.Time) {
 		for _, m := range g.members {
 			m.Assignment = nil
 		}
+		g.note(nil, grouphistory.Rebalance, grouphistory.TooLarge, "")
 		g.prepareRebalance()
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"blumfeld/controller/group/assignor"
 	"blumfeld/controller/group/membership"
+	"blumfeld/internal/grouphistory"
 )
 
 // Config has the settings of a group.
@@ -32,8 +33,10 @@ type Heartbeat struct {
 	Sees     func(topic string) bool
 	Assignor *string
 	Owned    []Partition         // the partitions that the member owns now
+	Reason   string              // only for JoinGroup
 	Classic  *Classic            // only for JoinGroup; see classic.go
 	MaxBytes membership.MaxBytes // the coordinator sets it
+	RevokeBy string              // the name of a rule that takes all partitions from the member, which is AtWork; "": none
 }
 
 // complete reports whether the request has all properties of the member. A client sends such a request if it needs its whole assignment in the
@@ -78,8 +81,17 @@ func (g *Group) Heartbeat(r *Heartbeat, topics Topics, cfg *Config, now time.Tim
 			p.resolve(expression, topics)
 		}
 		resubscribed := m.Pattern != old.Pattern || !slices.Equal(m.Topics, old.Topics)
-		if resubscribed || g.preferredAssignor(cfg) != preferred {
+		reassign := resubscribed || g.preferredAssignor(cfg) != preferred
+		if reassign {
 			g.nextEpoch()
+		}
+		switch {
+		case !known || r.replaces(old):
+			g.members.Note(g.members.Get(r.MemberID), grouphistory.Joined, "", r.Reason)
+		case resubscribed:
+			g.members.Note(m, grouphistory.Rebalance, grouphistory.SubscriptionChanged, r.Reason)
+		case reassign:
+			g.members.Note(m, grouphistory.Rebalance, grouphistory.SettingsChanged, r.Reason)
 		}
 		urgent = resubscribed && (known || r.Classic != nil) // a new classic member would learn of a target that is computed later only with its next Heartbeat
 	}
@@ -88,6 +100,9 @@ func (g *Group) Heartbeat(r *Heartbeat, topics Topics, cfg *Config, now time.Tim
 	g.assignIfDue(topics, cfg, now, urgent)
 	before := g.members.Get(r.MemberID)
 	after := before.moveTo(g.head.AssignmentEpoch, g.owners, r.Owned)
+	if r.RevokeBy != "" {
+		after = g.revoked(before, r.RevokeBy)
+	}
 	if after != before {
 		g.replace(after.ID, after)
 	}
@@ -107,6 +122,7 @@ func (r *Heartbeat) replaces(old *Member) bool {
 // admit adds the new member m, or replaces the state `old` of a member by m. A static member that comes back gets the member id of its request.
 func (g *Group) admit(old, m *Member, r *Heartbeat) {
 	if r.replaces(old) {
+		g.members.Note(old, grouphistory.Removed, grouphistory.Replaced, "")
 		g.replace(old.ID, nil)
 		n := *m
 		n.ID, n.Epoch, n.PreviousEpoch = r.MemberID, 0, 0
@@ -173,7 +189,9 @@ func (g *Group) leave(r *Heartbeat) (Answer, error) {
 		}
 		g.replace(m.ID, &n)
 		g.members.SetDeadline(m.ID, time.Time{})
+		g.members.Note(m, grouphistory.Left, grouphistory.WillReturn, "")
 	} else {
+		g.members.Note(m, grouphistory.Left, "", "")
 		g.remove(m)
 	}
 	return Answer{MemberID: r.MemberID, Epoch: r.Epoch}, nil

@@ -85,7 +85,8 @@ func (m *Member) size() int {
 
 // Identity implements [membership.Member].
 func (m *Member) Identity() membership.Identity {
-	return membership.Identity{ID: m.ID, InstanceID: m.InstanceID, Epoch: m.Epoch, PreviousEpoch: m.PreviousEpoch}
+	return membership.Identity{ID: m.ID, InstanceID: m.InstanceID, Epoch: m.Epoch, PreviousEpoch: m.PreviousEpoch,
+		ClientID: m.ClientID, ClientHost: m.ClientHost, RebalanceMs: m.RebalanceMs}
 }
 
 // updated returns the member with the properties of a heartbeat. If nothing changes, it returns m itself.

@@ -3,7 +3,9 @@ package consumer
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"blumfeld/controller/group/classic"
 	"blumfeld/controller/group/membership"
+	"blumfeld/internal/grouphistory"
 )
 
 // State returns Kafka's name of the group's state.
@@ -78,6 +80,12 @@ func (g *Group) CheckFetch(member string, epoch int32) error {
 
 // Leave handles a LeaveGroup request for one member. An administrator can remove a static member by its instance id, without a member id.
 func (g *Group) Leave(id string, instance *string) error {
+	return g.LeaveAs(classic.LeavingMember{MemberID: id, InstanceID: instance})
+}
+
+// LeaveAs is Leave with a reason.
+func (g *Group) LeaveAs(l classic.LeavingMember) error {
+	id, instance := l.MemberID, l.InstanceID
 	var m *Member
 	var err error
 	if id == "" && instance != nil {
@@ -85,7 +93,12 @@ func (g *Group) Leave(id string, instance *string) error {
 	} else {
 		m, err = g.members.Find(id, instance)
 	}
-	if err == nil {
+	switch {
+	case err != nil:
+	case l.ByAdmin() || m.Classic == nil: // the other members leave with a heartbeat
+		g.Remove(m.ID, grouphistory.Admin, l.Reason)
+	default:
+		g.members.Note(m, grouphistory.Left, "", l.Reason)
 		g.remove(m)
 	}
 	return err

@@ -14,6 +14,7 @@ import (
 
 	"blumfeld/controller/group/assignor"
 	"blumfeld/controller/group/membership"
+	"blumfeld/internal/grouphistory"
 )
 
 // Topics are the topics of the cluster at one moment.
@@ -149,6 +150,7 @@ func (g *Group) lookForNewTopics(topics Topics, now time.Time) {
 		g.lookAt = now.Add(time.Second + time.Duration(count)*100*time.Microsecond)
 	}
 	if changed || g.hash(topics) != g.head.Metadata {
+		g.members.Note(nil, grouphistory.Rebalance, grouphistory.TopicsChanged, "")
 		g.nextEpoch()
 	}
 }

@@ -2,9 +2,9 @@ package membership
 
 import (
 	"iter"
-	"maps"
-	"slices"
 	"time"
+
+	"blumfeld/internal/grouphistory"
 )
 
 // Member is the state of a member that has to be stored. It is a pointer to a value that never changes. To change a member, the caller replaces
@@ -19,6 +19,8 @@ type Identity struct {
 	ID                   string
 	InstanceID           string // "": the member is not static
 	Epoch, PreviousEpoch int32
+	ClientID, ClientHost string
+	RebalanceMs          int32
 }
 
 // List has the members of a group, and the changes since the last call of TakeChanges.
@@ -28,6 +30,7 @@ type List[M Member] struct {
 	static      map[string]string // instance id to member id
 	changes     map[string]M
 	wakeAt      time.Time
+	events      []grouphistory.Event
 }
 
 // entry is a member with two times that are not stored. Tick removes the member when one of them has passed.
@@ -67,7 +70,7 @@ func (l *List[M]) All() iter.Seq[M] {
 // Sorted returns the members in the order of their ids.
 func (l *List[M]) Sorted() []M {
 	list := make([]M, 0, len(l.members))
-	for _, id := range slices.Sorted(maps.Keys(l.members)) {
+	for _, id := range l.IDs() {
 		list = append(list, l.members[id].member)
 	}
 	return list

@@ -1,6 +1,10 @@
 package membership
 
-import "time"
+import (
+	"time"
+
+	"blumfeld/internal/grouphistory"
+)
 
 // BeginSession begins a new session of a member. If no newer session has begun at the time `end`, Tick removes the member. The result is true if this
 // is the first session since the member joined or the group was restored.
@@ -38,6 +42,11 @@ func (l *List[M]) Tick(now time.Time, begin, remove func(M)) {
 			begin(m)
 		}
 		if !e.session.After(now) || !e.deadline.IsZero() && !e.deadline.After(now) {
+			cause := grouphistory.SessionExpired
+			if e.session.After(now) {
+				cause = grouphistory.MissedRebalance
+			}
+			l.Note(m, grouphistory.Removed, cause, "")
 			remove(m)
 			continue
 		}

@@ -26,7 +26,8 @@ type Member struct {
 
 // Identity implements [membership.Member].
 func (m *Member) Identity() membership.Identity {
-	return membership.Identity{ID: m.ID, Epoch: m.Epoch, PreviousEpoch: m.PreviousEpoch}
+	return membership.Identity{ID: m.ID, Epoch: m.Epoch, PreviousEpoch: m.PreviousEpoch,
+		ClientID: m.ClientID, ClientHost: m.ClientHost}
 }
 
 // Head is the part of a group's stored state that does not belong to a member.

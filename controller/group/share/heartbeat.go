@@ -10,6 +10,7 @@ import (
 
 	"blumfeld/controller/group/assignor"
 	"blumfeld/controller/group/membership"
+	"blumfeld/internal/grouphistory"
 )
 
 // Config has the settings of a group.
@@ -29,6 +30,7 @@ type Heartbeat struct {
 	ClientID, ClientHost string
 	Topics               []string
 	MaxBytes             membership.MaxBytes // the coordinator sets it
+	RevokeBy             string              // the name of a rule that takes all partitions from the member, which is AtWork; "": none
 }
 
 // Answer is the response to a Heartbeat.
@@ -63,14 +65,29 @@ func (g *Group) Heartbeat(r *Heartbeat, topics Topics, cfg *Config, now time.Tim
 	}
 	resubscribed := !slices.Equal(updated.Topics, old.Topics)
 	g.look(topics)
-	if resubscribed || g.head.AssignmentEpoch == g.head.Epoch && g.head.Metadata != g.view.hash {
+	moved := g.head.AssignmentEpoch == g.head.Epoch && g.head.Metadata != g.view.hash
+	if resubscribed || moved {
 		g.nextEpoch()
+	}
+	switch {
+	case joins:
+		g.members.Note(updated, grouphistory.Joined, "", "")
+	case resubscribed:
+		g.members.Note(updated, grouphistory.Rebalance, grouphistory.SubscriptionChanged, "")
+	case moved:
+		g.members.Note(nil, grouphistory.Rebalance, grouphistory.TopicsChanged, "")
 	}
 	g.assignIfDue(topics, cfg, now, resubscribed && !joins)
 	m := g.members.Get(r.MemberID)
 	if m.Epoch != g.head.AssignmentEpoch || resubscribed {
 		m = m.moveTo(g.head.AssignmentEpoch, g.targets[m.ID], topics)
 		g.replace(m.ID, m)
+	}
+	if r.RevokeBy != "" { // the next target returns the partitions
+		g.members.Note(m, grouphistory.Rebalance, grouphistory.Fault, r.RevokeBy)
+		m = m.moveTo(m.Epoch, nil, topics)
+		g.replace(m.ID, m)
+		g.nextEpoch()
 	}
 	g.members.BeginSession(m.ID, now.Add(cfg.Session))
 	a := Answer{MemberID: m.ID, Epoch: m.Epoch, Interval: cfg.Heartbeat}
@@ -91,6 +108,7 @@ func (g *Group) leave(id string) (Answer, error) {
 	if err != nil {
 		return Answer{}, err
 	}
+	g.members.Note(m, grouphistory.Left, "", "")
 	g.remove(m)
 	return Answer{MemberID: id, Epoch: membership.Leaving}, nil
 }

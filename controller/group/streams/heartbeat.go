@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/controller/group/membership"
+	"blumfeld/internal/grouphistory"
 )
 
 // Config has the settings of a group.
@@ -49,6 +50,7 @@ type Heartbeat struct {
 	Shutdown      bool                // the member asks all members to stop
 	EndpointEpoch int32               // the EndpointEpoch of the last Answer
 	MaxBytes      membership.MaxBytes // the coordinator sets it
+	RevokeBy      string              // the name of a rule that takes all tasks from the member, which is AtWork; "": none
 }
 
 // Answer is the response to a Heartbeat.
@@ -105,9 +107,21 @@ func (g *Group) Heartbeat(r *Heartbeat, topics Topics, cfg *Config, now time.Tim
 	if joins || m != old || old.Epoch == membership.LeftForNow {
 		g.admit(old, m, r.MemberID)
 	}
+	sameTopics := g.plan != nil && g.plan.hash == p.hash && g.plan.problem == nil && p.problem == nil
 	moved := g.use(p, topics, cfg)
-	if joins || moved || m.TopologyEpoch != old.TopologyEpoch || m.Rack != old.Rack || m.ProcessID != old.ProcessID || !slices.Equal(m.Tags, old.Tags) {
+	changed := m.TopologyEpoch != old.TopologyEpoch || m.Rack != old.Rack || m.ProcessID != old.ProcessID || !slices.Equal(m.Tags, old.Tags)
+	if joins || moved || changed {
 		g.nextEpoch()
+	}
+	switch {
+	case joins || old.Epoch == membership.LeftForNow:
+		g.members.Note(g.members.Get(r.MemberID), grouphistory.Joined, "", "")
+	case changed:
+		g.members.Note(m, grouphistory.Rebalance, grouphistory.SettingsChanged, "")
+	case moved && sameTopics:
+		g.members.Note(nil, grouphistory.Rebalance, grouphistory.SettingsChanged, "")
+	case moved:
+		g.members.Note(nil, grouphistory.Rebalance, grouphistory.TopicsChanged, "")
 	}
 	g.report(r)
 	if r.Shutdown && g.shutdown == "" {
@@ -119,6 +133,9 @@ func (g *Group) Heartbeat(r *Heartbeat, topics Topics, cfg *Config, now time.Tim
 	before := g.members.Get(r.MemberID)
 	free := func(t Task, active bool) bool { return g.free(before, t, active) }
 	after := before.moveTo(g.head.AssignmentEpoch, free, r.Owned)
+	if r.RevokeBy != "" {
+		after = g.revoked(before, r.RevokeBy)
+	}
 	if after != before {
 		g.replace(after.ID, after)
 	}
@@ -203,6 +220,7 @@ func (g *Group) assign(cfg *Config, now time.Time) {
 // admit adds the new member m, or replaces the state `old` of a member by m. A static member that comes back gets the member id of its request.
 func (g *Group) admit(old, m *Member, id string) {
 	if old.Epoch == membership.LeftForNow {
+		g.members.Note(old, grouphistory.Removed, grouphistory.Replaced, "")
 		g.replace(old.ID, nil)
 		n := *m
 		n.ID, n.Epoch, n.PreviousEpoch = id, 0, 0

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"blumfeld/controller/group/membership"
+	"blumfeld/internal/grouphistory"
 )
 
 // sender returns the member that sends a heartbeat. For a new member it returns a Member that is not in the group yet. If a static member comes back,
@@ -78,7 +79,9 @@ func (g *Group) leave(r *Heartbeat) (Answer, error) {
 		}
 		g.replace(m.ID, &n)
 		g.members.SetDeadline(m.ID, time.Time{})
+		g.members.Note(m, grouphistory.Left, grouphistory.WillReturn, "")
 	} else {
+		g.members.Note(m, grouphistory.Left, "", "")
 		g.remove(m)
 	}
 	return Answer{MemberID: r.MemberID, Epoch: r.Epoch, Settings: Settings{RecoveryLag: -1}}, nil

@@ -122,7 +122,8 @@ func (m *Member) size() int {
 
 // Identity implements [membership.Member].
 func (m *Member) Identity() membership.Identity {
-	return membership.Identity{ID: m.ID, InstanceID: m.InstanceID, Epoch: m.Epoch, PreviousEpoch: m.PreviousEpoch}
+	return membership.Identity{ID: m.ID, InstanceID: m.InstanceID, Epoch: m.Epoch, PreviousEpoch: m.PreviousEpoch,
+		ClientID: m.ClientID, ClientHost: m.ClientHost, RebalanceMs: m.RebalanceMs}
 }
 
 // progress tells for each task how much of its state a member has: the sum of the offsets in its changelogs. `ends` has the sum of the end offsets
