@@ -30,6 +30,7 @@ func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
 	}
 	deps.Operations[private.ReportHealth] = n.self.Serve
 	n.keepStrays(deps)
+	serveHistories(deps)
 }
 
 // readiness says whether this node can serve clients. A missing majority is never the cause by itself, but it is why a cause does not end.

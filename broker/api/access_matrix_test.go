@@ -133,6 +133,9 @@ func TestMatrixOfOperations(t *testing.T) {
 		f.Policy.AllowIfNone = open
 		check := func(want func(private.Op) bool) {
 			for op, row := range operations() {
+				if op == private.GroupHistory {
+					continue // its right is on the group: see TestGroupHistoryNeedsDescribe
+				}
 				if suffice[op] == nil {
 					t.Fatalf("the matrix lacks the operation %s", op)
 				}

@@ -27,6 +27,7 @@ func operations() map[private.Op]operation {
 		private.CheckLog:     {0, 0, fromFollower},
 		private.ListStrays:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }},
 		private.DeleteStrays: {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Alter, acl.Cluster()) }},
+		private.GroupHistory: {0, 0, func(*Deps, *Request) error { return nil }}, // the handler checks the group
 		private.WriteSchemas: {0, 0, forVisitor},
 		private.ReportHealth: {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }},
 	}

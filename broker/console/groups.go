@@ -5,13 +5,16 @@ import (
 	"slices"
 
 	"blumfeld/admin"
+	"blumfeld/internal/grouphistory"
+	"blumfeld/internal/verdict/survey"
 	"blumfeld/security/acl"
 )
 
 // groupRow is a group with the chart of its lag during the last hour.
 type groupRow struct {
 	*group
-	Hour *chart
+	Hour    *chart
+	History *grouphistory.History // only on the page of the group; the newest event is first
 }
 
 func groupRows(groups []*group) []*groupRow {
@@ -56,6 +59,11 @@ func readGroup(ctx context.Context, v *visit) (any, error) {
 		return nil, err
 	}
 	page := &groupRow{group: g}
+	if page.History, err = survey.GroupHistory(ctx, v.admin, g); err != nil {
+		v.notes = append(v.notes, "The coordinator does not tell the history of this group.")
+	} else if page.History != nil {
+		slices.Reverse(page.History.Events)
+	}
 	v.addPastLag(ctx, []*groupRow{page})
 	return page, nil
 }

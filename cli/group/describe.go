@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"blumfeld/admin"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/grouphistory"
+	"blumfeld/internal/verdict/survey"
 )
 
 type description struct {
@@ -20,6 +23,8 @@ type description struct {
 	Members     []member   `json:"members"`
 	Partitions  []position `json:"partitions"`  // those with a commit or a member
 	Uncommitted []position `json:"uncommitted"` // all without a commit; their lag is the number of their records
+
+	History *grouphistory.History `json:"history"` // nil: the broker keeps none
 
 	all []position
 }
@@ -71,7 +76,7 @@ func (a assignment) String() string {
 
 func describeCommand(c *call.Call) *cobra.Command {
 	return &cobra.Command{
-		Use: "describe GROUP", Short: "Show the members of a group, and its lag in each partition", Args: cobra.ExactArgs(1), ValidArgsFunction: call.First(c.Groups),
+		Use: "describe GROUP", Short: "Show the members of a group, its lag in each partition, and its history", Args: cobra.ExactArgs(1), ValidArgsFunction: call.First(c.Groups),
 		Example: `  blumfeld group describe billing
   blumfeld group describe billing --json | jq .total_lag`,
 		RunE: c.RunAdmin(func(ctx context.Context, a *call.Admin, args []string) error {
@@ -86,13 +91,16 @@ func describeCommand(c *call.Call) *cobra.Command {
 				return err
 			}
 			d := describe(g)
+			if d.History, err = survey.GroupHistory(ctx, a.Client, g); err != nil {
+				c.Notef("warning: %v\n", err) // the rest is complete, so the command succeeds
+			}
 			return a.Print(d, func() error { return d.print(c.Terminal) })
 		}),
 	}
 }
 
 func describe(g *admin.Group) description {
-	d := description{summarize(g), g.Coordinator, g.Protocol, g.Assignor, []member{}, []position{}, []position{}, nil}
+	d := description{summarize(g), g.Coordinator, g.Protocol, g.Assignor, []member{}, []position{}, []position{}, nil, nil}
 	for _, m := range g.Members {
 		d.Members = append(d.Members, member{m.ID, m.ClientID, m.InstanceID, m.Host, newAssignment(m.Assigned), newAssignment(m.Standby), m.Client()})
 	}
@@ -125,7 +133,7 @@ func (d *description) print(out *terminal.Terminal) error {
 	if records := d.TotalLag - max(d.Lag, 0); records > 0 {
 		table.Row("No commit:", terminal.Count(len(d.Uncommitted), "partition")+" with "+terminal.Count(int64(records), "record")+", which the lag includes")
 	}
-	return errors.Join(table.Flush(), d.printPartitions(out), d.printMembers(out))
+	return errors.Join(table.Flush(), d.printPartitions(out), d.printMembers(out), d.printHistory(out))
 }
 
 func (d *description) printPartitions(out *terminal.Terminal) error {
@@ -140,6 +148,27 @@ func (d *description) printPartitions(out *terminal.Terminal) error {
 	table := out.Table(headers...)
 	for _, p := range d.all {
 		table.Row([]any{p.Topic, p.Partition, p.Offset, p.End, p.Lag, p.client}[:len(headers)]...)
+	}
+	return table.Flush()
+}
+
+func (d *description) printHistory(out *terminal.Terminal) error {
+	h := d.History
+	if h == nil {
+		return nil
+	}
+	at := func(t time.Time) string { return t.Local().Format(time.DateTime) }
+	if !h.Rebalancing.IsZero() {
+		out.Printf("\nA rebalance has been running since %s.\n", at(h.Rebalancing))
+	}
+	if len(h.Events) == 0 {
+		out.Printf("\nNo events since %s (%s).\n", at(h.Since), h.Limit())
+		return nil
+	}
+	out.Printf("\nHistory since %s (%s):\n", at(h.Since), h.Limit())
+	table := out.Table("time", "client", "host", "event")
+	for _, e := range h.Events {
+		table.Row(at(e.Time), e.Who(), e.Host, e.Text())
 	}
 	return table.Flush()
 }

@@ -148,7 +148,10 @@ func (s *core) noteCommit(g *group, r *CommitRequest, refusal error) {
 	if refusal != nil {
 		// A client that closes can send its last commit and its goodbye at the same time.
 		if e := g.departure(r.MemberID); st == nil && e != nil && s.now.Sub(e.Time) >= time.Second {
-			e.LateCommit = true
+			warned := e.Trouble()
+			if e.LateCommit = true; !warned && e.Trouble() {
+				s.logEvent(g, *e)
+			}
 		}
 		return
 	}

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"log/slog"
 	"time"
 
 	"blumfeld/internal/grouphistory"
@@ -27,9 +28,12 @@ func (a *allowance) has(limit int, now time.Time) bool {
 
 // logEvent writes an event to the broker's log, at a limited rate.
 func (s *core) logEvent(g *group, e grouphistory.Event) {
-	share := 1
-	if e.Kind == grouphistory.Joined || e.Kind == grouphistory.Stable {
-		share = 2 // the other half is kept for the events that explain trouble
+	level, share := slog.LevelInfo, 2 // half of the lines are kept for warnings
+	if e.Trouble() {
+		level, share = slog.LevelWarn, 1
+	}
+	if !s.opts.Logger.Enabled(s.ctx, level) {
+		return
 	}
 	if !g.past.lines.has(linesOfGroup/share, s.now) || !s.lines.has(linesOfAll/share, s.now) {
 		s.unlogged++
@@ -44,5 +48,5 @@ func (s *core) logEvent(g *group, e grouphistory.Event) {
 	if s.unlogged > 0 {
 		args, s.unlogged = append(args, "skipped", s.unlogged), 0
 	}
-	s.opts.Logger.Info("a group has changed", args...)
+	s.opts.Logger.Log(s.ctx, level, "a group has changed", args...)
 }

@@ -2,6 +2,7 @@ package group
 
 import (
 	"cmp"
+	"math"
 	"slices"
 )
 
@@ -220,11 +221,12 @@ type blocks map[blockID][]storedOffset
 // storedOffset is a group's offset for one partition.
 type storedOffset struct {
 	offset      int64
-	leaderEpoch int32 // -1: not known
-	slot        uint8 // partition % blockSize
-	expires     bool  // the commit has its own retention
-	timeMs      int64 // time of the commit, ms since 1970; with `expires`: the end of the retention
-	position    int64 // position of the commit in the log: a later commit has a higher position
+	leaderEpoch int32  // -1: not known
+	slot        uint8  // partition % blockSize
+	expires     bool   // the commit has its own retention
+	stood       uint16 // for at least so many seconds before this commit, the partition had the same offset
+	timeMs      int64  // time of the commit, ms since 1970; with `expires`: the end of the retention
+	position    int64  // position of the commit in the log: a later commit has a higher position
 	metadata    string
 	topicID     TopicID
 }
@@ -253,13 +255,16 @@ func (b blockID) partition(slot uint8) int32 { return b.number*blockSize + int32
 
 func (l blocks) set(r *OffsetRecord, position int64) {
 	id, slot := blockOf(r.Topic, r.Partition)
-	l.put(id, storedOffset{r.Offset, r.LeaderEpoch, slot, r.ExpireMs != 0, cmp.Or(r.ExpireMs, r.TimeMs), position, r.Metadata, r.TopicID})
+	l.put(id, storedOffset{r.Offset, r.LeaderEpoch, slot, r.ExpireMs != 0, 0, cmp.Or(r.ExpireMs, r.TimeMs), position, r.Metadata, r.TopicID})
 }
 
 func (l blocks) put(id blockID, o storedOffset) {
 	block := l[id]
 	at, found := find(block, o.slot)
 	if found {
+		if old := &block[at]; old.offset == o.offset && !old.expires && !o.expires {
+			o.stood = uint16(min(int64(old.stood)+max(o.timeMs/1000-old.timeMs/1000, 0), math.MaxUint16))
+		}
 		block[at] = o
 		return
 	}

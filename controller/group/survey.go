@@ -14,6 +14,8 @@ type Summary struct {
 type Offset struct {
 	TopicPartition
 	Offset int64
+	// ChangedMs is when the offset last got another value, in ms since 1970, to a second. It can be too late, for example after a compaction.
+	ChangedMs int64
 }
 
 // Survey returns the groups that are loaded, in any order and without their offsets. Unlike List, it does not fail while others are being loaded.
@@ -62,7 +64,8 @@ func (s *core) addOffsets(to *Summary) {
 		present, exists := s.opts.TopicID(id.topic)
 		for _, o := range block {
 			if exists && o.offset >= 0 && o.belongsTo(present) {
-				to.Offsets = append(to.Offsets, Offset{TopicPartition{id.topic, id.partition(o.slot)}, o.offset})
+				changed := min(o.timeMs-1000*int64(o.stood), s.now.UnixMilli())
+				to.Offsets = append(to.Offsets, Offset{TopicPartition{id.topic, id.partition(o.slot)}, o.offset, changed})
 			}
 		}
 	}

@@ -114,6 +114,10 @@ func TestGroupTypes(t *testing.T) {
 
 				leave()
 				c.until(describe, `^State: +Empty$`)
+				if *against == "" {
+					c.until(describe, `^History since \d`, ` worker \(.{6}\) +\S+ +joined`, ` stable with 1 member; `, ` left after \d`)
+					c.until(append(describe, "--json"), `"history":\{"since":"[^"]+","truncated":false,"events":\[\{"time":"[^"]+","event":"joined",`)
+				}
 				c.run("group", "reset", group, "--to", "4", "-t", orders, "-y").want(0, `^Reset 2 offsets`)
 				c.until(describe, `^Lag: +12$`, `^`+orders+` +1 +4 +10 +6\b`)
 				c.run("group", "reset", group, "--shift", "-1", "-t", orders+":1", "-y").want(0, `^`+orders+` +1 +4 +3 +-1$`)

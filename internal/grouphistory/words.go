@@ -3,6 +3,7 @@ package grouphistory
 import (
 	"cmp"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -13,6 +14,15 @@ func (c Client) Who() string {
 		return c.MemberID
 	}
 	return name + " (" + string(id[max(len(id)-6, 0):]) + ")"
+}
+
+// Trouble reports whether the event is one that nobody has wanted.
+func (e Event) Trouble() bool {
+	switch e.Cause {
+	case SessionExpired, MissedRebalance, JoinTimedOut, GroupFull, TooLarge:
+		return true
+	}
+	return e.Kind == Left && (e.LateCommit || strings.Contains(e.Reason, "poll timeout")) // the words of the Java client
 }
 
 // Text tells the event without its member and its time. The client's words are quoted.
