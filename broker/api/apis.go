@@ -102,6 +102,8 @@ type Request struct {
 	Reserve func(size int) error
 
 	bill *bill // nil while no client quota exists
+
+	call *private.Call // only for the rule of an operation
 }
 
 // Sender identifies the broker that has opened a connection to the controller listener. It is the zero value until the

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -27,7 +28,7 @@ func operations() map[private.Op]operation {
 		private.CheckLog:     {0, 0, fromFollower},
 		private.ListStrays:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }},
 		private.DeleteStrays: {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Alter, acl.Cluster()) }},
-		private.GroupHistory: {0, 0, func(*Deps, *Request) error { return nil }}, // the handler checks the group
+		private.GroupHistory: {0, 0, describesGroup},
 		private.WriteSchemas: {0, 0, forVisitor},
 		private.ReportHealth: {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }},
 	}
@@ -39,6 +40,14 @@ func fromFollower(d *Deps, r *Request) error {
 		return kerr.ClusterAuthorizationFailed
 	}
 	return r.Check(acl.ClusterAction, acl.Cluster())
+}
+
+// describesGroup is the rule for a call whose data is a group id.
+func describesGroup(_ *Deps, r *Request) error {
+	if len(r.call.Data) > math.MaxInt16 {
+		return kerr.InvalidGroupID
+	}
+	return r.Check(acl.Describe, acl.Group(string(r.call.Data)))
 }
 
 // forVisitor is the rule for what another broker passes on. The handler checks the rights on each item.
@@ -81,6 +90,6 @@ func (d *Deps) admitCall(r Request, c private.Call) (Access, error) {
 		}
 		p.adopt(&r)
 	}
-	r.Access = d.AccessOf(r.Identity, r.ClientHost)
+	r.Access, r.call = d.AccessOf(r.Identity, r.ClientHost), &c
 	return r.Access, op.allowed(d, &r)
 }

@@ -43,13 +43,28 @@ func TestNoOperationWithoutRights(t *testing.T) {
 	f := newCallFixture(t)
 	for op, row := range operations() {
 		for _, v := range []*protocol.Visitor{nil, visitorNamed("admin")} {
-			if _, err := f.callOperation(private.Call{Op: op, Version: row.highest, For: v}); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+			want := kerr.ClusterAuthorizationFailed
+			if op == private.GroupHistory && v == nil {
+				want = kerr.GroupAuthorizationFailed
+			}
+			if _, err := f.callOperation(private.Call{Op: op, Version: row.highest, For: v}); !errors.Is(err, want) {
 				t.Errorf("%s for %v: %v, want a refusal", op, v, err)
 			}
 		}
 	}
 	if len(f.log.take("access denied")) == 0 {
 		t.Error("the log has no refusal")
+	}
+}
+
+func TestGroupHistoryNeedsDescribe(t *testing.T) {
+	f := newCallFixture(t)
+	f.allow(acl.Describe, acl.Cluster())
+	f.allow(acl.Describe, acl.Group("mine"))
+	for group, want := range map[string]error{"mine": nil, "other": kerr.GroupAuthorizationFailed, strings.Repeat("x", 1<<20): kerr.InvalidGroupID} {
+		if _, err := f.callOperation(private.New(private.GroupHistory, 0, nil, []byte(group))); !errors.Is(err, want) {
+			t.Errorf("%.10s: %v, want %v", group, err, want)
+		}
 	}
 }
 
