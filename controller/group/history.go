@@ -147,7 +147,7 @@ func (s *core) noteCommit(g *group, r *CommitRequest, refusal error) {
 	st := s.hear(g, r.MemberID, r.Software)
 	if refusal != nil {
 		// A client that closes can send its last commit and its goodbye at the same time.
-		if e := g.departure(r.MemberID); st == nil && e != nil && s.now.Sub(e.Time) >= time.Second {
+		if e := g.departure(r.MemberID); st == nil && r.Generation >= 0 && e != nil && s.now.Sub(e.Time) >= time.Second {
 			warned := e.Trouble()
 			if e.LateCommit = true; !warned && e.Trouble() {
 				s.logEvent(g, *e)

@@ -187,7 +187,7 @@ func TestHistoryOfADeadMember(t *testing.T) {
 		a.cl.advance(a.c, time.Minute)
 		a.cl.advance(a.c, time.Hour/20)
 		a.join()
-		wantTexts(t, a.wantEvents("^ joined stable removed:session_expired joined stable $"), "no heartbeat for 1m0s", "3m0s of it without members")
+		wantTexts(t, a.wantEvents("^ joined stable removed:session_expired joined stable $"), "no heartbeat for 1m0s", "(3m0s without members")
 	})
 }
 
@@ -204,6 +204,20 @@ func TestHistoryOfASlowMember(t *testing.T) {
 			a.cl.advance(a.c, 5*time.Second)
 		}
 		a.wantEvents("rebalance:fault removed:missed_rebalance $")
+	})
+}
+
+func TestLateCommitWithoutMemberID(t *testing.T) {
+	eachActor(t, "classic", func(t *testing.T, a *actor) {
+		for range 13 {
+			a.cl.advance(a.c, 5*time.Second)
+			wantError(t, "heartbeat", a.beat(), nil)
+		}
+		await(t, a.c.Leave(LeaveRequest{"g", []LeavingMember{{MemberID: a.id}}}))
+		a.cl.advance(a.c, time.Second)
+		a.id = ""
+		wantError(t, "commit", a.commit(1, false), kerr.UnknownMemberID)
+		wantTexts(t, a.wantEvents("left $"), "left after 1m5s; a later commit was refused")
 	})
 }
 

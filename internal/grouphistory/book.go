@@ -78,10 +78,13 @@ func (l *Log) History(since time.Time) History {
 }
 
 // Departure returns the last event in which a member left or was removed, or nil. The caller may set its LateCommit.
+//
+// librdkafka forgets its member id when it leaves. So the id "" finds the last member that left after more than its timeout.
 func (l *Log) Departure(memberID string) *Event {
 	memberID = CutName(memberID)
 	for _, e := range slices.Backward(l.events) {
-		if e.MemberID == memberID && (e.Kind == Left || e.Kind == Removed) {
+		overdue := e.Kind == Left && e.Reason == "" && e.Time.Sub(e.Joined).Milliseconds() >= int64(e.RebalanceTimeoutMs)
+		if memberID == "" && overdue || e.MemberID == memberID && (e.Kind == Left || e.Kind == Removed) {
 			return e
 		}
 	}

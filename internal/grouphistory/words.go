@@ -52,7 +52,7 @@ func (e Event) what() string {
 			text += "s"
 		}
 		if e.EmptyMs > 0 {
-			return text + "; the group stood still for " + span(e.EmptyMs+e.RebalanceMs) + ", " + span(e.EmptyMs) + " of it without members"
+			return text + "; the group stood still for " + span(e.EmptyMs+e.RebalanceMs) + " (" + span(e.EmptyMs) + " without members)"
 		}
 		return text + "; the rebalance took " + span(e.RebalanceMs)
 	case Reloaded:
