@@ -30,6 +30,7 @@ func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
 	}
 	deps.Operations[private.ReportHealth] = n.self.Serve
 	n.keepStrays(deps)
+	deps.KeepEvidence()
 	serveHistories(deps)
 }
 

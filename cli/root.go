@@ -17,6 +17,7 @@ import (
 	"blumfeld/cli/call"
 	"blumfeld/cli/cluster"
 	"blumfeld/cli/group"
+	"blumfeld/cli/internal/checkup"
 	"blumfeld/cli/kafkatools"
 	"blumfeld/cli/records"
 	"blumfeld/cli/schemas"
@@ -83,7 +84,7 @@ func clusterCommands(c *call.Call) []*cobra.Command {
 	commands = append(commands, group.Command(c))
 
 	// cluster:
-	commands = append(commands, cluster.Command(c))
+	commands = append(commands, cluster.Command(c), checkup.Command(c))
 
 	return append(commands, access.Commands(c)...)
 }

@@ -13,6 +13,7 @@ import (
 	"blumfeld/broker/replica"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/doctor"
 	"blumfeld/protocol/batch"
 	"blumfeld/security/acl"
 )
@@ -87,12 +88,17 @@ func produce(ctx context.Context, d *Deps, r *Request) Reply {
 			if err == nil {
 				var w pending
 				w, err = produceOne(ctx, d, &schemas, r.Version, in.Acks, name, t.TopicID, p, check.verification, op)
+				if err == nil && !w.Appended.Duplicate {
+					w.Partition.Trail().Add(r.Received, doctor.MarkEvery, w.Appended.BaseOffset, w.Appended.LastOffset+1)
+					r.Evidence.Wrote(in, w.Partition.Topic(), p.Records, r.Received)
+				}
 				if err == nil && !w.Done(in.Acks) {
 					waits = append(waits, w)
 				}
 			}
 			if err != nil {
 				refuse(leaders, op, name, err)
+				r.Evidence.Refused(in, name, p.Records, op, r.Received)
 				failed = err
 			}
 		}

@@ -49,6 +49,7 @@ func fetch(_ context.Context, d *Deps, r *Request) Reply {
 		return answer(out)
 	}
 	op.authorize()
+	op.noteTopics()
 	if in.MaxWaitMillis <= 0 || len(op.wanted) == 0 && op.session == nil {
 		op.read()
 		return op.finish()
@@ -374,6 +375,7 @@ func (o *fetchOp) finish() Reply {
 			return Reply{Hangup: err}
 		}
 	}
+	o.noteResults()
 	leaders := &newLeaders{d: o.d, r: o.r}
 	o.out.SessionID = o.session.responseID()
 	var records [][]replica.Slice

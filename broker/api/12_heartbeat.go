@@ -20,6 +20,7 @@ func heartbeat(_ context.Context, d *Deps, r *Request) Reply {
 	out := in.ResponseKind().(*kmsg.HeartbeatResponse)
 	beat := group.HeartbeatRequest{Group: in.Group}
 	beat.MemberID, beat.InstanceID, beat.Generation = in.MemberID, in.InstanceID, in.Generation
+	beat.Software = r.Software.name
 	return onceStored(d.Groups.Heartbeat(beat), func(err error, arrived bool) kmsg.Response {
 		switch {
 		case !arrived:

@@ -46,6 +46,7 @@ func consumerGroupHeartbeat(_ context.Context, d *Deps, r *Request) Reply {
 			beat.Owned = append(beat.Owned, group.ConsumerPartition{Topic: t.TopicID, Number: p})
 		}
 	}
+	beat.Software = r.Software.name
 	return onceStored(d.Groups.HeartbeatConsumer(beat), func(a group.ConsumerHeartbeatResponse, arrived bool) kmsg.Response {
 		if !arrived {
 			a.Err = kerr.NotCoordinator

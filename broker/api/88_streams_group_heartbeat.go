@@ -37,6 +37,7 @@ func streamsGroupHeartbeat(_ context.Context, d *Deps, r *Request) Reply {
 		out.ErrorCode, out.ErrorMessage = code(err), message(err)
 		return answer(out)
 	}
+	beat.Software = r.Software.name
 	beaten := d.Groups.HeartbeatStreams(beat)
 	return Reply{Wait: func(ctx context.Context) Reply {
 		a, arrived := awaitStored(ctx, beaten)

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/config"
+	"blumfeld/broker/internal/evidence"
 	"blumfeld/broker/internal/pace"
 	"blumfeld/broker/replica"
 	"blumfeld/broker/share/coordinator"
@@ -55,8 +56,9 @@ type Deps struct {
 	LeaderQuota *throttle.Quota
 	// BalanceQuota is the same for the replicas that the cluster adds by itself (blumfeld.balance.bytes.per.second). nil: no limit.
 	BalanceQuota *throttle.Quota
-	Pace         *pace.Pacer   // slows moves down while producers suffer; may be nil
-	Meters       *quota.Meters // the use of the client quotas; nil turns them off
+	Pace         *pace.Pacer      // slows moves down while producers suffer; may be nil
+	Meters       *quota.Meters    // the use of the client quotas; nil turns them off
+	Evidence     *evidence.Ledger // for the doctor; may be nil
 	Producers    *ProducerIDs
 	Groups       *group.Coordinator
 	Txns         *txn.Coordinator
@@ -94,6 +96,7 @@ type Request struct {
 	LocalHost  string // host with which the client reaches this broker, without port
 	Received   time.Time
 	Software   Software
+	Evidence   *evidence.Conn // nil unless the sender is an application
 	// Sender is the broker that has opened the connection. It is nil, except on the controller listener.
 	Sender *Sender
 	// Reserve reserves memory for the next bytes of the response. The argument `size` is the number of these bytes. Reserve waits

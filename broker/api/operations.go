@@ -23,14 +23,15 @@ type operation struct {
 // operations is the only list of what a private.Call can ask for.
 func operations() map[private.Op]operation {
 	return map[private.Op]operation{
-		private.ReadSchemas:  {0, 0, fromFollower},
-		private.CompareStray: {0, 0, fromFollower},
-		private.CheckLog:     {0, 0, fromFollower},
-		private.ListStrays:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }},
-		private.DeleteStrays: {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Alter, acl.Cluster()) }},
-		private.GroupHistory: {0, 0, describesGroup},
-		private.WriteSchemas: {0, 0, forVisitor},
-		private.ReportHealth: {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }},
+		private.ReadSchemas:    {0, 0, fromFollower},
+		private.CompareStray:   {0, 0, fromFollower},
+		private.CheckLog:       {0, 0, fromFollower},
+		private.ListStrays:     {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }},
+		private.DeleteStrays:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Alter, acl.Cluster()) }},
+		private.GroupHistory:   {0, 0, describesGroup},
+		private.WriteSchemas:   {0, 0, forVisitor},
+		private.ReportEvidence: {0, 0, func(*Deps, *Request) error { return nil }}, // the handler leaves out what the caller may not see
+		private.ReportHealth:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }},
 	}
 }
 

@@ -7,7 +7,10 @@ import (
 )
 
 // Software has what the handlers must know about the client library of a connection.
-type Software struct{ minInitialDelayMs int32 }
+type Software struct {
+	name              string
+	minInitialDelayMs int32
+}
 
 // Learn reads the name of the library, if the request has it.
 //
@@ -15,7 +18,12 @@ type Software struct{ minInitialDelayMs int32 }
 // (retry_backoff_ms). As the leader of a group it assigns nothing before that, and joins again. If a poll times out during this second join, it
 // never takes its partitions. Kafka's default delay of 3 s hides this.
 func (s *Software) Learn(request kmsg.Request) {
-	if in, ok := request.(*kmsg.ApiVersionsRequest); ok && in.ClientSoftwareName == "kafka-python" && strings.HasPrefix(in.ClientSoftwareVersion, "3.") {
+	in, ok := request.(*kmsg.ApiVersionsRequest)
+	if !ok || in.ClientSoftwareName == "" {
+		return
+	}
+	s.name = strings.Clone(in.ClientSoftwareName[:min(len(in.ClientSoftwareName), 64)])
+	if s.name == "kafka-python" && strings.HasPrefix(in.ClientSoftwareVersion, "3.") {
 		s.minInitialDelayMs = 250
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"blumfeld/internal/spelling"
 )
 
 // Type is the type of a value. DescribeConfigs uses the same numbers from version 3 on.
@@ -110,39 +112,9 @@ func (t *Defs) Nearest(name string) (string, bool) {
 		if t.defs[i].Internal {
 			continue
 		}
-		if n := distance(name, t.defs[i].Name, limit); n <= limit && (best == "" || n < limit) {
+		if n := spelling.Distance(name, t.defs[i].Name, limit); n <= limit && (best == "" || n < limit) {
 			best, limit = t.defs[i].Name, n
 		}
 	}
 	return best, best != ""
-}
-
-// distance returns the number of edits that change a into b. If more than `limit` edits are necessary, it
-// returns limit+1. An edit inserts, deletes or replaces one letter, or swaps two neighbouring letters.
-func distance(a, b string, limit int) int {
-	if max(len(a)-len(b), len(b)-len(a)) > limit {
-		return limit + 1
-	}
-	before, last, next := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
-	for j := range last {
-		last[j] = j
-	}
-	for i := range len(a) {
-		next[0] = i + 1
-		for j := range len(b) {
-			cost := 1
-			if a[i] == b[j] {
-				cost = 0
-			}
-			next[j+1] = min(last[j+1]+1, next[j]+1, last[j]+cost)
-			if i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j] {
-				next[j+1] = min(next[j+1], before[j-1]+1)
-			}
-		}
-		if slices.Min(next) > limit {
-			return limit + 1
-		}
-		before, last, next = last, next, before
-	}
-	return last[len(b)]
 }

@@ -22,6 +22,7 @@ type overviewPage struct {
 	Lag        int64 // of all groups; -1: unknown
 	Size, Free int64 // in bytes: the logs of all brokers; the free space of the log directory that has the least
 	Problems   verdict.Findings
+	Doctor     doctorCard
 	Host       string
 	Sizes      bool // the visitor may see sizes and rates
 }
@@ -55,6 +56,7 @@ func readOverview(ctx context.Context, v *visit) (any, error) {
 	}
 	page.Brokers = newBrokerRows(layout)
 	page.Problems = v.problems(ctx, layout)
+	page.Doctor = v.doctorCard(ctx, layout)
 	for _, b := range page.Brokers {
 		for _, d := range disks[b.ID] {
 			b.addDisk(d.Size, d.Free)

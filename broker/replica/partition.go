@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"blumfeld/broker/internal/trail"
 	"blumfeld/broker/replica/isr"
 	"blumfeld/controller/metadata"
 	"blumfeld/logstore"
@@ -48,7 +49,11 @@ type Partition struct {
 	commits commitQueue
 	start   startState
 	backlog backlog
+	trail   trail.Trail
 }
+
+// Trail returns the memory of when clients have written to this replica.
+func (p *Partition) Trail() *trail.Trail { return &p.trail }
 
 // surroundings is what the partitions of a topic share.
 type surroundings struct {

@@ -19,6 +19,7 @@ import (
 
 	"blumfeld/broker/api"
 	"blumfeld/broker/door"
+	"blumfeld/broker/internal/evidence"
 	"blumfeld/broker/trace"
 	"blumfeld/protocol"
 	"blumfeld/security/sasl"
@@ -53,6 +54,9 @@ type conn struct {
 	sender    *api.Sender // nil on listeners for clients
 	counted   bool        // the limits of the server include this connection; Server.mu guards the field
 	logger    *slog.Logger
+
+	evidence   *evidence.Conn
+	introduced bool // see addEvidence
 
 	descriptor *int          // the count in descriptorUse that includes this connection, or nil; Server.mu guards the field
 	onTrial    bool          // the connection was admitted on trial; see descriptorUse
@@ -131,6 +135,8 @@ func (c *conn) work(r *api.Request, do func() api.Reply) api.Reply {
 		c.s.counts.Add(r, &reply, now)
 		if r.Key == kmsg.Produce.Int16() {
 			c.s.opts.Deps.Pace.Produced(now, now.Sub(r.Received))
+		} else {
+			r.Evidence.Answered(r.Body, reply.Response, now)
 		}
 	}
 	return reply
@@ -166,6 +172,7 @@ func (c *conn) serve(ctx, waits context.Context) {
 	if p := c.writeErr.Load(); p != nil {
 		err = *p // this error of the writer is the cause; the reader only noticed the closed socket
 	}
+	c.evidence.Close(c.s.opts.Now(), errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET))
 	c.out.drop()
 	c.endResponse()
 	c.in.drop()
@@ -367,6 +374,7 @@ func (c *conn) handle(ctx, waits context.Context, frame []byte) (err error) {
 		}
 		return err
 	}
+	c.addEvidence(r)
 	traced := c.s.opts.Tap.Request(c.id, r, frame)
 	reply := c.work(r, func() api.Reply { return c.account.Handle(ctx, index.Lookup(r.Key), c.s.opts.Deps, r) })
 	if err := c.deliver(waits, pendingResponse{r, reply, traced, free}); err != nil {

@@ -75,7 +75,10 @@ func (c *conn) enter(ctx, waits context.Context) (door.Entry, error) {
 	if admitted, ok := c.nc.(entered); ok {
 		return admitted.entered(), nil
 	}
-	return c.door.Admit(waits, c.nc, func(r *api.Request) api.Reply { return c.s.index.Lookup(r.Key).Handle(ctx, c.s.opts.Deps, r) })
+	return c.door.Admit(waits, c.nc, func(r *api.Request) api.Reply {
+		c.software.Learn(r.Body)
+		return c.s.index.Lookup(r.Key).Handle(ctx, c.s.opts.Deps, r)
+	})
 }
 
 // strangerTime is how long a connection may take for the door before a new one can take its place.

@@ -24,7 +24,7 @@ const (
 	Unreachable Code = 3
 	// The topic, partition, group, schema, user, ACL, quota or profile does not exist.
 	NotFound Code = 4
-	// `cluster status` has found a problem.
+	// `cluster status` or `doctor` has found a problem.
 	Unwell Code = 5
 	// TLS or the login has failed, or the user lacks a right. `acl check` has found that the operation is denied.
 	Denied Code = 6

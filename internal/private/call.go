@@ -26,10 +26,11 @@ type Op string
 
 // The operations.
 const (
-	ReadSchemas  Op = "schemas.read"  // a page of _schemas from its leader
-	WriteSchemas Op = "schemas.write" // an HTTP request for the leader of _schemas
-	ReportHealth Op = "health.report" // what a broker knows about itself
-	CheckLog     Op = "log.check"     // whether a replica can read a part of its log
+	ReadSchemas    Op = "schemas.read"    // a page of _schemas from its leader
+	WriteSchemas   Op = "schemas.write"   // an HTTP request for the leader of _schemas
+	ReportHealth   Op = "health.report"   // what a broker knows about itself
+	ReportEvidence Op = "evidence.report" // what a broker has seen of its clients
+	CheckLog       Op = "log.check"       // whether a replica can read a part of its log
 )
 
 // maxCall bounds what a server decodes and copies.

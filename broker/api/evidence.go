@@ -1,0 +1,80 @@
+package api
+
+import (
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/broker/internal/evidence"
+	"blumfeld/internal/doctor"
+	"blumfeld/internal/private"
+)
+
+// KeepEvidence lets a broker remember what its clients do, and tell the doctor.
+func (d *Deps) KeepEvidence() {
+	d.Evidence = &evidence.Ledger{NodeID: d.NodeID, TopicName: func(id [16]byte) string {
+		if t, ok := d.Partitions.Image().TopicByID(id); ok {
+			return t.Name
+		}
+		return ""
+	}}
+	d.Operations[private.ReportEvidence] = evidence.Reporter{
+		Ledger: d.Evidence, Set: d.Partitions, Groups: d.Groups, Now: d.Now,
+		UserOf: func(rights private.Rights) string { return rights.(*Access).client.Principal },
+	}.Serve
+}
+
+// OpenEvidence begins the evidence of a connection that has arrived at the address `local`. It returns nil for other nodes.
+func (d *Deps) OpenEvidence(r *Request, local string) *evidence.Conn {
+	if d == nil || r.Node || r.proxy != nil || r.Sender != nil {
+		return nil
+	}
+	return d.Evidence.Open(doctor.Client{ID: r.ClientID, Host: r.ClientHost, User: r.Principal, Software: r.Software.name}, r.Listener, local)
+}
+
+// noteTopics tells now and then which topics a consumer waits for, also those that rest in its session.
+func (o *fetchOp) noteTopics() {
+	if o.follower.id >= 0 || !o.r.Evidence.Fetches(o.r.Received) {
+		return
+	}
+	const enough = 1000 // partitions; each look at a larger session sees others
+	last, n := "", 0
+	note := func(topic string) bool {
+		if topic != last && topic != "" {
+			o.r.Evidence.Reads(topic, o.readCommitted, o.r.Received)
+		}
+		last, n = topic, n+1
+		return n < enough
+	}
+	for i := range o.wanted {
+		if !note(o.wanted[i].topic) {
+			return
+		}
+	}
+	if s := o.session; s != nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for _, p := range s.byKey {
+			if !note(p.topic) {
+				return
+			}
+		}
+	}
+}
+
+// noteResults tells what a consumer gets, and what is gone.
+func (o *fetchOp) noteResults() {
+	if o.follower.id >= 0 || o.r.Evidence == nil || o.bytes+o.failed == 0 {
+		return
+	}
+	last := ""
+	for i := range o.wanted {
+		w, f := &o.wanted[i], &o.found[i]
+		if f.result.Slice.Len() > 0 && w.topic != last {
+			last = w.topic
+			o.r.Evidence.Receives(w.topic, o.r.Received)
+		} else if start := f.result.Offsets.LogStart; 0 <= w.offset && w.offset < start-1 && errors.Is(f.err, kerr.OffsetOutOfRange) { // one can be a marker
+			o.r.Evidence.Overtaken(w.topic, w.partition, w.offset, start, o.r.Received)
+		}
+	}
+}

@@ -1,0 +1,151 @@
+package evidence
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"blumfeld/internal/doctor"
+)
+
+// maxHeld bounds the signs that one connection keeps open.
+const maxHeld = 128
+
+// Conn collects the evidence of one connection. A nil Conn collects none.
+type Conn struct {
+	ledger          *Ledger
+	id              string
+	program         doctor.Client
+	listener, local string
+
+	// Only the goroutine that reads the requests uses these.
+	writing
+	fetchDue time.Time
+
+	mu   sync.Mutex
+	held map[deed]hold
+	left bool // it has left a group
+}
+
+type hold struct {
+	sign *sign
+	told time.Time
+}
+
+// Open begins a connection that has arrived at the address `local`. Our own commands and pages leave no evidence: they explain themselves.
+func (l *Ledger) Open(c doctor.Client, listener, local string) *Conn {
+	if l == nil || c.Software == "blumfeld" || c.ID == "blumfeld" || c.ID == "blumfeld-console" {
+		return nil
+	}
+	c.ID = cut(c.ID, maxText)
+	if len(c.User) > maxName { // a shortened name could be another user's
+		c.User = ""
+	}
+	return &Conn{ledger: l, id: c.ID, program: c.Program(), listener: listener, local: local}
+}
+
+// Close ends a connection whose requests have all ended.
+func (c *Conn) Close(now time.Time, byClient bool) {
+	if c == nil {
+		return
+	}
+	if byClient && c.batches > 0 && c.records <= 2 && now.Sub(c.began) < 10*time.Second {
+		c.event(deed{act: doctor.WritesOnce, name: c.topics[0]}, "", now)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ledger.mu.Lock()
+	defer c.ledger.mu.Unlock()
+	for _, h := range c.held {
+		h.sign.open--
+	}
+	c.held = nil
+}
+
+// does notes what can happen very often.
+func (c *Conn) does(d deed, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	h, held := c.held[d]
+	// A connection that cannot tell all that it receives must not seem to read in vain.
+	if full := len(c.held) == maxHeld; held && now.Sub(h.told) < time.Second || full && (!held || d.act == doctor.Reads) {
+		return
+	}
+	c.tell(d, "", now)
+}
+
+// event notes what counts each time. It returns how many open connections have done it.
+func (c *Conn) event(d deed, detail string, now time.Time) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.tell(d, cut(detail, maxName), now)
+}
+
+func (c *Conn) tell(d deed, detail string, now time.Time) (open int) {
+	if len(d.name) > maxName { // the rights on a shortened name would be others
+		return 0
+	}
+	d.name = strings.Clone(d.name)
+	k, id := key{d, c.program}, c.id
+	switch d.act {
+	case owns:
+		k.program = doctor.Client{}
+	case doctor.Arrives:
+		k.program, id = doctor.Client{Host: c.program.Host, User: c.program.User}, ""
+	}
+	c.ledger.mu.Lock()
+	defer c.ledger.mu.Unlock()
+	s := c.ledger.add(k, now)
+	s.id, s.detail = id, detail
+	h, held := c.held[d]
+	if !held && len(c.held) == maxHeld {
+		return s.open
+	}
+	if h.sign != s { // also after the ledger has dropped the sign
+		s.open++
+	}
+	if !held && !(d.act == doctor.Writes && c.sentBadRecords) {
+		s.newest = now
+	}
+	if c.held == nil {
+		c.held = make(map[deed]hold)
+	}
+	c.held[d] = hold{s, now}
+	return s.open
+}
+
+func (c *Conn) arrives(now time.Time) { c.does(deed{act: doctor.Arrives, name: c.listener}, now) }
+
+// Fetches reports whether it is time to call Reads again. Only a handler may call it.
+func (c *Conn) Fetches(now time.Time) bool {
+	if c == nil || now.Before(c.fetchDue) {
+		return false
+	}
+	c.fetchDue = now.Add(2 * time.Second)
+	c.arrives(now)
+	return true
+}
+
+// Reads notes a topic for which a consumer waits.
+func (c *Conn) Reads(topic string, committed bool, now time.Time) {
+	if c.does(deed{act: doctor.Reads, name: topic}, now); committed {
+		c.does(deed{act: doctor.ReadsCommitted, name: topic}, now)
+	}
+}
+
+// Receives notes that a consumer gets records.
+func (c *Conn) Receives(topic string, now time.Time) {
+	c.does(deed{act: doctor.Receives, name: topic}, now)
+}
+
+// Overtaken notes a fetch below the start of a log.
+func (c *Conn) Overtaken(topic string, partition int32, offset, start int64, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	d := deed{act: doctor.Overtaken, name: topic}
+	if _, ok := c.held[deed{act: doctor.Receives, name: topic}]; ok && offset > 0 {
+		d.code = 1
+	}
+	c.tell(d, fmt.Sprintf("offset %d of partition %d, which began at %d", offset, partition, start), now)
+}

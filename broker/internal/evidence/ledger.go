@@ -1,0 +1,117 @@
+// Package evidence owns what a broker remembers about the behaviour of its clients, and who may see it. It must not know sockets, or what
+// the evidence means: internal/doctor judges it.
+//
+// A connection tells the ledger what healthy clients do at most once a second. The lock of a Conn comes before that of the Ledger.
+package evidence
+
+import (
+	"strings"
+	"sync"
+	"time"
+
+	"blumfeld/internal/doctor"
+)
+
+const (
+	maxSigns = 512 // of each act, so that a flood of one does not displace the others
+	maxText  = 128
+	maxName  = 255
+	// seriesGap is the pause after which a sign counts from the beginning.
+	seriesGap = 10 * time.Minute
+)
+
+// owns is the act of having initialized a transactional id. It has no client, and is not reported.
+const owns doctor.Act = "owns"
+
+// Ledger has the signs of one broker. A nil Ledger remembers nothing.
+type Ledger struct {
+	NodeID    int32
+	TopicName func(id [16]byte) string
+
+	mu      sync.Mutex
+	signs   map[doctor.Act]map[key]*sign
+	dropped map[doctor.Act]time.Time
+}
+
+type deed struct {
+	act  doctor.Act
+	name string
+	code int16
+}
+
+type key struct {
+	deed
+	program doctor.Client
+}
+
+type sign struct {
+	id, detail          string // of the last case
+	count, open         int
+	first, last, newest time.Time
+}
+
+// Forget drops all evidence.
+func (l *Ledger) Forget() {
+	if l != nil {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.signs, l.dropped = nil, nil
+	}
+}
+
+// add counts a case. The caller holds mu.
+func (l *Ledger) add(k key, now time.Time) *sign {
+	if l.signs == nil {
+		l.signs, l.dropped = make(map[doctor.Act]map[key]*sign), make(map[doctor.Act]time.Time)
+	}
+	if l.signs[k.act] == nil {
+		l.signs[k.act] = make(map[key]*sign)
+	}
+	s := l.signs[k.act][k]
+	if s == nil {
+		l.makeRoom(k.act, now)
+		s = &sign{newest: now.Add(-24 * time.Hour)}
+		l.signs[k.act][k] = s
+	}
+	gap := seriesGap
+	switch {
+	case k.act == doctor.WritesOnce:
+		gap = 30 * time.Second
+	case s.open == 0 && (k.act == doctor.Reads || k.act == doctor.Receives || k.act == doctor.Misses): // a new run has not waited yet
+		gap = -1
+	}
+	if s.count == 0 || now.Sub(s.last) > gap {
+		s.count, s.first = 0, now
+	}
+	if s.count++; now.After(s.last) {
+		s.last = now
+	}
+	return s
+}
+
+// makeRoom drops the oldest of a few signs, if possible one without a connection.
+func (l *Ledger) makeRoom(act doctor.Act, now time.Time) {
+	if len(l.signs[act]) < maxSigns {
+		return
+	}
+	var victim key
+	var worst *sign
+	looks := 8
+	for k, s := range l.signs[act] {
+		if worst == nil || s.open == 0 && worst.open > 0 || (s.open == 0) == (worst.open == 0) && s.last.Before(worst.last) {
+			victim, worst = k, s
+		}
+		if looks--; looks == 0 {
+			break
+		}
+	}
+	delete(l.signs[act], victim)
+	if worst.open > 0 || now.Sub(worst.last) < seriesGap {
+		l.dropped[act] = now
+	}
+}
+
+// cut returns a short copy, which keeps no request alive.
+func cut(text string, size int) string {
+	return strings.Clone(strings.ToValidUTF8(text[:min(len(text), size)], "?"))
+}

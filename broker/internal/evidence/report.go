@@ -1,0 +1,153 @@
+package evidence
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"blumfeld/broker/replica"
+	"blumfeld/controller/group"
+	"blumfeld/internal/doctor"
+	"blumfeld/internal/grouphistory"
+	"blumfeld/internal/private"
+	"blumfeld/security/acl"
+)
+
+// maxGroups bounds a report.
+const maxGroups = 1000
+
+// Reporter answers the doctor.
+type Reporter struct {
+	Ledger *Ledger
+	Set    *replica.Set
+	Groups *group.Coordinator
+	UserOf func(private.Rights) string
+	Now    func() time.Time
+}
+
+// Serve is the handler of private.ReportEvidence.
+func (p Reporter) Serve(_ context.Context, c private.Call, rights private.Rights) (any, []byte, error) {
+	var q doctor.Question
+	if err := json.Unmarshal(c.Args, &q); err != nil {
+		return nil, nil, fmt.Errorf("the question is malformed: %.200v", err)
+	}
+	r := &doctor.Report{Node: p.Ledger.NodeID, Now: p.Now()}
+	if !q.OnlyNode {
+		p.Ledger.addSigns(r)
+		hideSigns(r, rights, p.UserOf(rights))
+		p.addLogs(r, rights) // before the offsets, which could otherwise seem overtaken
+		p.addGroups(r, rights)
+	}
+	return r, nil, nil
+}
+
+func (l *Ledger) addSigns(r *doctor.Report) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r.Dropped = make(map[doctor.Act]doctor.Moment)
+	for act, at := range l.dropped {
+		r.Dropped[act] = at.Sub(r.Now)
+	}
+	for _, signs := range l.signs {
+		for k, s := range signs {
+			k.program.ID = s.id
+			r.Signs = append(r.Signs, doctor.Sign{
+				Act: k.act, Client: k.program, Name: k.name, Code: k.code, Detail: s.detail, Count: s.count,
+				First: s.first.Sub(r.Now), Last: s.last.Sub(r.Now), Newest: s.newest.Sub(r.Now), Open: s.open > 0,
+			})
+		}
+	}
+}
+
+// hideSigns applies the ACLs. The right to describe a topic does not show who else uses it.
+func hideSigns(r *doctor.Report, rights private.Rights, user string) {
+	r.OnlyOwn = !rights.May(acl.Describe, acl.Cluster())
+	r.Signs = slices.DeleteFunc(r.Signs, func(s doctor.Sign) bool {
+		if s.Act == owns || r.OnlyOwn && s.Client.User != user && s.Client != (doctor.Client{}) {
+			return true
+		}
+		switch s.Act {
+		case doctor.Directed, doctor.Arrives, doctor.Faulted:
+			return false
+		case doctor.SeeksGroup, doctor.Rejoins:
+			return !rights.May(acl.Describe, acl.Group(s.Name))
+		case doctor.Transacts, doctor.TakesOver, doctor.Fenced:
+			return !rights.May(acl.Describe, acl.TransactionalID(s.Name))
+		}
+		return !rights.May(acl.Describe, acl.Topic(s.Name))
+	})
+	for i, s := range r.Signs {
+		if s.Act == doctor.Refused && s.Client.User != user && !rights.May(acl.Read, acl.Topic(s.Name)) {
+			r.Signs[i].Detail = "" // it can quote a record
+		}
+	}
+}
+
+// addLogs loads no idle log.
+func (p Reporter) addLogs(r *doctor.Report, rights private.Rights) {
+	r.Logs = make(map[string][]doctor.Log)
+	for t := range p.Set.Image().Topics() {
+		if t.Internal || !rights.May(acl.Describe, acl.Topic(t.Name)) {
+			continue
+		}
+		for i := range t.Partitions {
+			if t.Partitions[i].Leader != r.Node {
+				continue
+			}
+			partition, err := p.Set.Get(t.Name, int32(i))
+			if err != nil {
+				continue
+			}
+			at := partition.Log().Offsets()
+			marks, written := partition.Trail().Marks()
+			l := doctor.Log{Partition: int32(i), Start: at.LogStart, Stable: at.LastStable, End: at.HighWatermark, Written: min(written, at.HighWatermark)}
+			for _, m := range marks {
+				l.Marks = append(l.Marks, doctor.Mark{At: time.UnixMilli(m.UnixMilli).Sub(r.Now), Offset: m.Offset})
+			}
+			r.Logs[t.Name] = append(r.Logs[t.Name], l)
+		}
+	}
+}
+
+func (p Reporter) addGroups(r *doctor.Report, rights private.Rights) {
+	hidden := func(topic string) bool { return !rights.May(acl.Describe, acl.Topic(topic)) }
+	list := slices.DeleteFunc(p.Groups.Survey(), func(g group.Summary) bool { return !rights.May(acl.Describe, acl.Group(g.Group)) })
+	slices.SortFunc(list, func(a, b group.Summary) int { return cmp.Or(b.Members-a.Members, cmp.Compare(a.Group, b.Group)) })
+	r.Skipped = max(len(list)-maxGroups, 0)
+	list = list[:len(list)-r.Skipped]
+	p.Groups.AddOffsets(list)
+	for _, listed := range list {
+		observed, err := p.Groups.Observe(listed.Group)
+		if err != nil { // it has just gone
+			continue
+		}
+		g := doctor.Group{Group: observed, Offsets: make(map[string]map[int32]doctor.Commit)}
+		g.Events = slices.DeleteFunc(g.Events, func(e grouphistory.Event) bool { return e.MemberID == "" || e.Kind == grouphistory.Rebalance })
+		for i, e := range g.Events {
+			if e.Reason != "" && !doctor.IsPollTimeout(e.Reason) {
+				g.Events[i].Reason = "another" // it can name topics
+			}
+		}
+		for i := range g.Members {
+			m := &g.Members[i]
+			had := len(m.Partitions)
+			m.Topics, m.Partitions, m.Pattern = slices.DeleteFunc(slices.Clone(m.Topics), hidden), maps.Clone(m.Partitions), ""
+			maps.DeleteFunc(m.Partitions, func(topic string, _ []int32) bool { return hidden(topic) })
+			m.Opaque = m.Opaque || had > 0 && len(m.Partitions) == 0
+		}
+		for _, o := range listed.Offsets {
+			if hidden(o.Topic) {
+				continue
+			}
+			if g.Offsets[o.Topic] == nil {
+				g.Offsets[o.Topic] = make(map[int32]doctor.Commit)
+			}
+			g.Offsets[o.Topic][o.Partition] = doctor.Commit{Offset: o.Offset, Changed: time.UnixMilli(o.ChangedMs).Sub(r.Now)}
+		}
+		r.Groups = append(r.Groups, g)
+	}
+}

@@ -1,0 +1,126 @@
+package evidence
+
+import (
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/internal/doctor"
+)
+
+// Answered takes the evidence from a request and its response. Those of Produce and Fetch tell too little, so their handlers do that.
+func (c *Conn) Answered(request kmsg.Request, response kmsg.Response, now time.Time) {
+	if c == nil {
+		return
+	}
+	switch out := response.(type) {
+	case *kmsg.MetadataResponse:
+		if len(request.(*kmsg.MetadataRequest).Topics) > 0 {
+			c.metadata(out, now)
+		}
+	case *kmsg.FindCoordinatorResponse:
+		if in := request.(*kmsg.FindCoordinatorRequest); in.CoordinatorType == 0 && len(in.CoordinatorKeys) == 1 {
+			c.does(deed{act: doctor.SeeksGroup, name: in.CoordinatorKeys[0]}, now)
+		} else if in.CoordinatorType == 0 && in.CoordinatorKey != "" {
+			c.does(deed{act: doctor.SeeksGroup, name: in.CoordinatorKey}, now)
+		}
+	case *kmsg.ListOffsetsResponse:
+		c.arrives(now)
+		for _, t := range request.(*kmsg.ListOffsetsRequest).Topics {
+			if len(t.Partitions) > 0 && t.Partitions[0].Timestamp == -1 {
+				c.does(deed{act: doctor.AsksEnd, name: t.Topic}, now)
+			}
+		}
+	case *kmsg.OffsetFetchResponse:
+		c.offsets(out, now)
+	case *kmsg.JoinGroupResponse:
+		c.member(request.(*kmsg.JoinGroupRequest).Group, false, now)
+	case *kmsg.LeaveGroupResponse:
+		c.member("", true, now)
+	case *kmsg.ConsumerGroupHeartbeatResponse:
+		if in := request.(*kmsg.ConsumerGroupHeartbeatRequest); in.MemberEpoch <= 0 {
+			c.member(in.Group, in.MemberEpoch < 0, now)
+		}
+	case *kmsg.StreamsGroupHeartbeatResponse:
+		if in := request.(*kmsg.StreamsGroupHeartbeatRequest); in.MemberEpoch <= 0 {
+			c.member(in.Group, in.MemberEpoch < 0, now)
+		}
+	case *kmsg.ShareGroupHeartbeatResponse:
+		c.arrives(now)
+	case *kmsg.InitProducerIDResponse:
+		in := request.(*kmsg.InitProducerIDRequest)
+		if in.TransactionalID == nil || out.ErrorCode != 0 {
+			return
+		}
+		c.arrives(now)
+		if c.event(deed{act: owns, name: *in.TransactionalID}, "", now) > 1 && (in.Version < 3 || in.ProducerID < 0) {
+			c.event(deed{act: doctor.TakesOver, name: *in.TransactionalID}, "", now)
+		}
+	case *kmsg.AddPartitionsToTxnResponse:
+		if in := request.(*kmsg.AddPartitionsToTxnRequest); len(out.Topics) > 0 && len(out.Topics[0].Partitions) > 0 {
+			c.fenced(in.TransactionalID, in.ProducerEpoch, out.Topics[0].Partitions[0].ErrorCode, now)
+		}
+	case *kmsg.AddOffsetsToTxnResponse:
+		in := request.(*kmsg.AddOffsetsToTxnRequest)
+		c.fenced(in.TransactionalID, in.ProducerEpoch, out.ErrorCode, now)
+	case *kmsg.EndTxnResponse:
+		in := request.(*kmsg.EndTxnRequest)
+		c.fenced(in.TransactionalID, in.ProducerEpoch, out.ErrorCode, now)
+	}
+}
+
+func (c *Conn) member(group string, leaves bool, now time.Time) {
+	c.arrives(now)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.left && !leaves {
+		c.tell(deed{act: doctor.Rejoins, name: group}, "", now)
+	}
+	c.left = leaves
+}
+
+func (c *Conn) metadata(out *kmsg.MetadataResponse, now time.Time) {
+	found := false
+	for _, t := range out.Topics {
+		if found = found || t.ErrorCode == 0; t.Topic != nil && (t.ErrorCode == kerr.UnknownTopicOrPartition.Code || t.ErrorCode == kerr.InvalidTopicException.Code) {
+			c.does(deed{act: doctor.Misses, name: *t.Topic}, now)
+		}
+	}
+	i := slices.IndexFunc(out.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == c.ledger.NodeID })
+	if !found || i < 0 {
+		return
+	}
+	host, port := out.Brokers[i].Host, strconv.Itoa(int(out.Brokers[i].Port))
+	d := deed{doctor.Directed, c.listener, doctor.OtherAddress}
+	switch localHost, localPort, _ := net.SplitHostPort(c.local); {
+	case isLoopback(host) && !isLoopback(localHost) && localHost != c.program.Host:
+		d.code = doctor.LoopbackAddress
+	case port == localPort && localHost != "localhost" && (host == localHost || isLoopback(host)): // "localhost" is a published port, whose number is unknown
+		return
+	}
+	c.event(d, net.JoinHostPort(host, port), now)
+}
+
+func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
+
+func (c *Conn) offsets(out *kmsg.OffsetFetchResponse, now time.Time) {
+	for _, t := range out.Topics {
+		if slices.ContainsFunc(t.Partitions, func(p kmsg.OffsetFetchResponseTopicPartition) bool { return p.Offset >= 0 }) {
+			c.does(deed{act: doctor.Resumes, name: t.Topic}, now)
+		}
+	}
+	for _, g := range out.Groups {
+		for _, t := range g.Topics {
+			if t.Topic == "" {
+				t.Topic = c.ledger.TopicName(t.TopicID)
+			}
+			if slices.ContainsFunc(t.Partitions, func(p kmsg.OffsetFetchResponseGroupTopicPartition) bool { return p.Offset >= 0 }) {
+				c.does(deed{act: doctor.Resumes, name: t.Topic}, now)
+			}
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package doctor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// addresses finds clients that cannot follow their Metadata. Health checks leave too, so something must also be wrong with the address.
+func (j *judge) addresses() {
+	const remedy = "Clients use the bootstrap address only for their first request. Set the broker's advertised.listeners to an address that they can reach"
+	told := make(map[string]bool)
+	for _, s := range j.signs[Directed] {
+		works, fails := j.Detours[s.Detail]
+		arrived := slices.ContainsFunc(j.about(Arrives, s.Name), func(o Sign) bool { return o.Client.Host == s.Client.Host })
+		if arrived || !j.knowsAll(Arrives) || !j.recent(s.Last) || -s.First < patience/2 {
+			continue
+		}
+		f := Finding{
+			Kind: "unreachable_address", Probably: true, Text: "a client cannot reach the advertised address " + s.Detail,
+			Evidence: fmt.Sprintf("%v got this address %s ago, and has not come back to read or write.", s.Client, span(-s.First)),
+			Remedy:   remedy + ", with one listener for each network.",
+		}
+		switch {
+		case fails:
+			f.Evidence, f.Remedy = f.Evidence+" It fails for this command too.", remedy+", such as "+works+"."
+		case s.Code == LoopbackAddress:
+			f.Evidence += " For this client, the address means its own machine or container."
+		case !s.Open || s.Count < 3:
+			continue
+		}
+		told[s.Detail] = true
+		j.blame(fails || s.Code == LoopbackAddress, s.Client, s.First, f)
+	}
+	for _, address := range slices.Sorted(maps.Keys(j.Detours)) {
+		if !told[address] {
+			j.add(len(j.signs[Arrives]) == 0, Client{}, Finding{ // otherwise the address is right for the applications
+				Kind: "unreachable_address", Text: "clients on this machine cannot reach the advertised address " + address,
+				Evidence: fmt.Sprintf("The broker answers this command at %s, but not at %s.", j.Detours[address], address),
+				Remedy:   remedy + ", such as " + j.Detours[address] + ".",
+			})
+		}
+	}
+}

@@ -1,0 +1,235 @@
+package doctor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"blumfeld/admin"
+	"blumfeld/internal/grouphistory"
+	"blumfeld/internal/verdict"
+)
+
+// longestBatch is how long clients allow for the records of one poll, by default.
+const longestBatch = 5 * time.Minute
+
+type group struct {
+	Group
+	now time.Time // at its coordinator
+}
+
+// at turns the zero time into a moment long ago.
+func (g group) at(t time.Time) Moment { return max(t.Sub(g.now), -100_000*time.Hour) }
+
+func clientOf(m grouphistory.Client) Client {
+	return Client{ID: m.ClientID, Host: m.Host, Software: m.Software}
+}
+
+func allowance(m grouphistory.Client) time.Duration {
+	return time.Duration(m.RebalanceTimeoutMs) * time.Millisecond
+}
+
+// departures judges how members have gone. Of each program, the last case counts.
+func (j *judge) departures(g group) {
+	judged := make(map[string]bool)
+	for i, e := range slices.Backward(g.Events) {
+		c, at := clientOf(e.Client), g.at(e.Time)
+		if !j.recent(at) {
+			return
+		}
+		if how, sure := j.slowness(g, e); how != "" {
+			if !judged[stem(c.ID)] && !g.keepsUp(i) {
+				j.blame(true, c, at-allowance(e.Client), Finding{
+					Kind: "slow_consumer", Probably: !sure, Group: g.ID, Text: fmt.Sprintf("the group %q processes its records too slowly", g.ID),
+					Evidence: fmt.Sprintf("%s ago, %v %s. Records that it has not committed are delivered again.", span(-at), c, how),
+					Remedy:   libraryOf(c).slow + ".",
+				})
+			}
+			judged[stem(c.ID)] = true
+		} else if g.died(i) {
+			j.blame(e.InstanceID == "" && !isFramework(c), c, g.at(e.Heard), Finding{ // the others never say goodbye
+				Kind: "dead_consumer", Probably: true, Group: g.ID, Text: fmt.Sprintf("a consumer of the group %q has died", g.ID),
+				Evidence: fmt.Sprintf("The session of %v expired %s ago, after %s of silence in which nobody read its partitions.", c, span(-at), span(e.Time.Sub(e.Heard))),
+				Remedy:   fmt.Sprintf("Start it again, and close the consumer before the program ends. If it only paused, raise %s.", g.sessionSetting(c)),
+			})
+		}
+	}
+}
+
+func (g group) sessionSetting(c Client) string {
+	if kind := strings.ToLower(g.Type); kind != admin.ClassicGroup {
+		return "the group's " + kind + ".session.timeout.ms"
+	}
+	return libraryOf(c).session
+}
+
+// IsPollTimeout reports whether a member says that it leaves because it is too slow.
+func IsPollTimeout(reason string) bool { return strings.Contains(reason, "poll timeout") }
+
+// slowness returns how an event shows that a member is too slow, or "".
+func (j *judge) slowness(g group, e grouphistory.Event) (how string, sure bool) {
+	overstayed := func(o grouphistory.Event) bool {
+		return o.Kind == grouphistory.Left && o.Cause != grouphistory.Fault && o.Reason == "" && o.ClientID == e.ClientID &&
+			!o.Joined.IsZero() && o.RebalanceTimeoutMs > 0 && o.Time.Sub(o.Joined) >= allowance(o.Client)
+	}
+	switch {
+	case e.Kind == grouphistory.Left && IsPollTimeout(e.Reason):
+		return fmt.Sprintf("left with the reason %q, as it may take only %s between polls", e.Reason, span(allowance(e.Client))), true
+	case e.Cause == grouphistory.MissedRebalance && !e.Heard.IsZero() && (e.LateCommit || e.Time.Sub(e.Heard) < allowance(e.Client)):
+		return "was removed, because it was alive but did not take part in a rebalance within " + span(allowance(e.Client)), false
+	case e.LateCommit && (e.Cause == grouphistory.SessionExpired || overstayed(e)):
+		return "dropped out of the group, and then still tried to commit", false
+	case overstayed(e):
+		times := len(slices.DeleteFunc(slices.Clone(g.Events), func(o grouphistory.Event) bool { return !overstayed(o) || o.Time.After(e.Time) }))
+		// A program that starts again has a new connection.
+		if times > 1 && j.also(Sign{Client: clientOf(e.Client), Name: g.ID}, Rejoins, func(s Sign) bool { return s.Last >= g.at(e.Joined)-time.Second }) {
+			return fmt.Sprintf("left again, %d times in all and without a restart; it may take only %s between polls", times, span(allowance(e.Client))), false
+		}
+	}
+	return "", false
+}
+
+// keepsUp reports whether the program that was too slow in event i has done better since.
+func (g group) keepsUp(i int) bool {
+	e := g.Events[i]
+	better := func(c grouphistory.Client, s grouphistory.Stay) bool {
+		// Automatic commits go on while a member is too slow, so progress alone is not always news.
+		return s.Joined.After(e.Time) && !s.Advanced.IsZero() &&
+			(e.Advanced.IsZero() || allowance(c) > allowance(e.Client) || s.Heard.Sub(s.Joined) > 2*allowance(c))
+	}
+	return slices.ContainsFunc(g.Members, func(m grouphistory.Member) bool { return better(m.Client, m.Stay) }) ||
+		slices.ContainsFunc(g.Events[i+1:], func(o grouphistory.Event) bool { return better(o.Client, o.Stay) })
+}
+
+// died reports whether event i is the end of a member that has said nothing, and has no successor.
+func (g group) died(i int) bool {
+	e := g.Events[i]
+	return e.Cause == grouphistory.SessionExpired && !e.Heard.IsZero() && !slices.ContainsFunc(g.Events, func(o grouphistory.Event) bool {
+		return o.Cause == grouphistory.WillReturn && o.MemberID == e.MemberID ||
+			o.Kind == grouphistory.Joined && o.Time.After(e.Heard) && stem(o.ClientID) == stem(e.ClientID)
+	})
+}
+
+// members judges the present members of a group that does not rebalance.
+func (j *judge) members(g group) {
+	if g.Settled.IsZero() || -g.at(g.Settled) < patience/2 {
+		return
+	}
+	var idle []Client
+	partitions := 0
+	for _, m := range g.Members {
+		if m.Opaque || -g.at(m.Heard) > stillDoes {
+			continue
+		}
+		for _, ids := range m.Partitions {
+			partitions += len(ids)
+		}
+		if c := clientOf(m.Client); len(m.Partitions) == 0 && !isFramework(c) {
+			idle = append(idle, c)
+		}
+		if !strings.EqualFold(g.Type, admin.ShareGroup) {
+			j.stuck(g, m)
+		}
+	}
+	if len(idle) > 0 && partitions > 0 {
+		j.add(false, idle[0], Finding{
+			Kind: "idle_consumer", Group: g.ID, Text: fmt.Sprintf("a consumer of the group %q gets nothing, because it has no partition", g.ID),
+			Evidence: fmt.Sprintf("%d members share %s. That leaves %d without work, such as %v.", len(g.Members), count(partitions, "partition"), len(idle), idle[0]),
+			Remedy:   "Run fewer consumers, or see blumfeld topic add-partitions. Programs that each need all records need a group each.",
+		})
+	}
+}
+
+func (j *judge) stuck(g group, m grouphistory.Member) {
+	c := clientOf(m.Client)
+	for _, topic := range slices.Sorted(maps.Keys(m.Partitions)) {
+		var worst Finding
+		var since Moment
+		var harms bool
+		for _, id := range m.Partitions[topic] {
+			l := j.logs[admin.Place{Topic: topic, Partition: id}]
+			at, committed := g.Offsets[topic][id]
+			stands := fmt.Sprintf("its offset has stayed at %d", at.Offset)
+			if !committed {
+				if !j.also(Sign{Client: c, Name: topic}, Receives, func(s Sign) bool { return s.Open && -s.First >= standing }) || !g.Advanced.IsZero() {
+					continue // it may have begun at the end
+				}
+				stands, at.Changed = "it has committed nothing", g.at(g.Settled)
+			}
+			lag, from := l.waiting(max(at.Offset, l.Start), max(g.at(g.Settled), at.Changed))
+			if lag <= 0 || from >= since || -from < standing || isFramework(c) && -from < longestBatch {
+				continue
+			}
+			// Some programs commit the last record instead of the next one. Before a marker, the records can be aborted ones.
+			since, harms = from, committed && lag > 1 && l.Written == l.End && -max(from, g.at(m.Advanced)) >= max(longestBatch, allowance(m.Client))
+			worst = Finding{
+				Kind: "stuck_consumer", Probably: true, Group: g.ID, Topic: topic, Text: fmt.Sprintf("the group %q is stuck in the topic %q", g.ID, topic),
+				Evidence: fmt.Sprintf("%v sends heartbeats and is %s behind in partition %d, but %s for %s.", c, count(lag, "record"), id, stands, span(-from)),
+				Remedy:   fmt.Sprintf("Look for a record that fails again and again, a call that hangs, or a paused partition. Check that it commits (%s).", libraryOf(c).commit),
+			}
+		}
+		if since < 0 {
+			j.blame(harms, c, since, worst)
+		}
+	}
+}
+
+// waiting returns how many records any consumer can read from an offset on, and since when at least, but not before `from`.
+func (l Log) waiting(offset int64, from Moment) (int64, Moment) {
+	if len(l.Marks) == 0 {
+		return l.Stable - offset - 1, from // the last one can be a marker
+	}
+	written := l.Marks[len(l.Marks)-1].At + MarkEvery
+	if i := slices.IndexFunc(l.Marks, func(m Mark) bool { return m.Offset >= offset }); i >= 0 {
+		written = l.Marks[i].At
+	}
+	return min(l.Written, l.Stable) - offset, max(from, written)
+}
+
+func keepLonger(topic string) string {
+	return fmt.Sprintf("Read sooner, or raise retention.ms and retention.bytes with blumfeld topic alter %s.", operand(topic, "TOPIC"))
+}
+
+func (j *judge) overtakenGroup(g group) {
+	for _, topic := range slices.Sorted(maps.Keys(g.Offsets)) {
+		var gaps []string
+		for _, id := range slices.Sorted(maps.Keys(g.Offsets[topic])) {
+			offset, start := g.Offsets[topic][id].Offset, j.logs[admin.Place{Topic: topic, Partition: id}].Start
+			if offset < start-1 { // a single one can be a marker
+				gaps = append(gaps, fmt.Sprintf("%d to %d of partition %d", offset, start-1, id))
+			}
+		}
+		if gaps == nil {
+			continue
+		}
+		var c Client
+		// The commit of a member that fetches may only be late. If it really misses records, its fetch shows that.
+		i := slices.IndexFunc(g.Members, func(m grouphistory.Member) bool { return len(m.Partitions[topic]) > 0 })
+		if i >= 0 {
+			c = clientOf(g.Members[i].Client)
+		}
+		if s := (Sign{Client: c, Name: topic}); i >= 0 && j.also(s, Reads, Sign.goesOn) {
+			continue
+		}
+		j.add(i >= 0, c, Finding{
+			Kind: "overtaken_offsets", Group: g.ID, Topic: topic, Text: fmt.Sprintf("records of the topic %q were deleted before the group %q committed them", topic, g.ID),
+			Evidence: fmt.Sprintf("It still needs the offsets %s.", verdict.Some(gaps)),
+			Remedy: fmt.Sprintf("%s To go on with what is left, stop the group and run: blumfeld group reset %s --topic %s --to earliest.",
+				keepLonger(topic), operand(g.ID, "GROUP"), operand(topic, "TOPIC")),
+		})
+	}
+}
+
+// groupOf returns the group in which a client reads a topic, or "".
+func (j *judge) groupOf(s Sign) string {
+	for _, g := range j.groups {
+		for _, m := range g.Members {
+			if m.ClientID == s.Client.ID && m.Host == s.Client.Host && (len(m.Partitions[s.Name]) > 0 || slices.Contains(m.Topics, s.Name)) {
+				return g.ID
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,133 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/internal/verdict"
+)
+
+// calm returns from when on a series of n events seems to be over.
+func calm(first, last Moment, n int) Moment {
+	return last + max(patience, 2*(last-first)/time.Duration(max(n-1, 1)))
+}
+
+func (j *judge) refusals() {
+	for _, s := range j.signs[Refused] {
+		// The connection that was refused can go on with other records, which repairs nothing.
+		if !j.recent(s.Last) || j.also(s, Writes, func(o Sign) bool { return o.Newest > s.Last }) {
+			continue
+		}
+		err, topic := kerr.TypedErrorForCode(s.Code), operand(s.Name, "TOPIC")
+		remedy := "Correct the records or the producer, and check the result of each send."
+		switch err {
+		case nil:
+			continue
+		case kerr.MessageTooLarge, kerr.RecordListTooLarge:
+			remedy = fmt.Sprintf("Send smaller records and batches (%s), or raise max.message.bytes with blumfeld topic alter %s.", libraryOf(s.Client).maxSize, topic)
+		case kerr.InvalidRecord:
+			remedy = fmt.Sprintf("A compacted topic needs keys, and a topic that validates needs its schema. See blumfeld topic describe %s.", topic)
+		case kerr.InvalidTimestamp:
+			remedy = "Give timestamps in milliseconds, and check the producer's clock. The topic's limits are message.timestamp.before.max.ms and message.timestamp.after.max.ms."
+		case kerr.TopicAuthorizationFailed:
+			remedy = fmt.Sprintf("If this user should write there, run: blumfeld acl add %s write topic:%s.", operand(strings.TrimPrefix(s.Client.User, "User:"), "USER"), topic)
+		case kerr.TransactionalIDAuthorizationFailed:
+			remedy = "The user needs the right Write on its transactional id. See blumfeld acl add."
+		}
+		why := err.Message
+		if s.Detail != "" {
+			why += fmt.Sprintf(" (%s)", s.Detail)
+		}
+		over := j.also(s, Writes, func(o Sign) bool { return o.Last >= calm(s.First, s.Last, s.Count) })
+		j.add(!over, s.Client, Finding{
+			Kind: "refused_records", Topic: s.Name, Text: fmt.Sprintf("the topic %q has refused records", s.Name), Remedy: remedy,
+			Evidence: fmt.Sprintf("%v had %s, the last one %s ago: %s.", s.Client, count(s.Count, "refusal"), span(-s.Last), why),
+		})
+	}
+}
+
+// duels finds producers that take an id from each other. One restart, even beside a zombie, fences only one epoch.
+func (j *judge) duels() {
+	for _, s := range slices.CompactFunc(slices.Clone(j.signs[TakesOver]), func(a, b Sign) bool { return a.Name == b.Name }) {
+		times, first, last := 0, s.First, s.Last
+		var rivals []string
+		for _, o := range j.about(TakesOver, s.Name) {
+			times, first, last, rivals = times+o.Count, min(first, o.First), max(last, o.Last), append(rivals, o.Client.String())
+		}
+		fenced := j.about(Fenced, s.Name)
+		if times < 3 || !slices.ContainsFunc(fenced, func(o Sign) bool { return o.Code != fenced[0].Code }) || !j.recent(fenced[0].Last) ||
+			slices.ContainsFunc(j.about(Transacts, s.Name), func(o Sign) bool { return o.Last >= calm(first, last, times) }) {
+			continue
+		}
+		slices.Sort(rivals)
+		j.blame(true, s.Client, fenced[0].Last, Finding{
+			Kind: "fencing_producers", TransactionalID: s.Name, Text: fmt.Sprintf("producers with the transactional id %q fence each other", s.Name),
+			Evidence: fmt.Sprintf("The id was taken from a connected producer %d times in %s, by %s.", times, span(last-first), verdict.Some(rivals)),
+			Remedy:   fmt.Sprintf("Give each running instance its own %s.", libraryOf(s.Client).txnID),
+		})
+	}
+}
+
+func (j *judge) transactions() {
+	for _, t := range j.Transactions {
+		i := slices.IndexFunc(j.Reports, func(r Report) bool { return r.Node == t.Coordinator })
+		if i < 0 {
+			continue
+		}
+		age := j.Reports[i].Now.Sub(t.Began)
+		var c Client
+		who, silent := fmt.Sprintf("The producer %d", t.ProducerID), false
+		if signs := j.about(Transacts, t.ID); len(signs) > 0 {
+			c = signs[0].Client
+			who, silent = c.String(), -signs[0].Last >= standing && !(isFramework(c) && signs[0].Open)
+		}
+		var places []string
+		var topic, waits string
+		for _, p := range t.Partitions {
+			if l := j.logs[p]; l.Stable < l.End {
+				places = append(places, fmt.Sprintf("offset %d of %s-%d", l.Stable, p.Topic, p.Partition))
+				if waits == "" {
+					topic = p.Topic
+				}
+				if readers := j.about(ReadsCommitted, p.Topic); len(readers) > 0 && readers[0].goesOn() {
+					waits = fmt.Sprintf(" %v waits there.", readers[0].Client)
+				}
+			}
+		}
+		if age < standing || places == nil {
+			continue
+		}
+		j.blame(silent && waits != "", c, -age, Finding{
+			Kind: "blocking_transaction", TransactionalID: t.ID, Topic: topic, Text: fmt.Sprintf("the open transaction %q blocks read_committed consumers", t.ID),
+			Evidence: fmt.Sprintf("%s began it %s ago, so they stop at %s.%s", who, span(age), verdict.Some(places), waits),
+			Remedy: fmt.Sprintf("Commit or abort on every path, or lower %s from %s. To end it now, run: blumfeld cluster transactions abort %s.",
+				libraryOf(c).txnTimeout, span(t.Timeout), operand(t.ID, "ID")),
+		})
+	}
+}
+
+// habits are never problems: they are the defaults of some libraries, and what scripts do.
+func (j *judge) habits() {
+	for _, s := range j.signs[WritesPlain] {
+		if j.recent(s.Last) && !j.also(s, Writes, func(o Sign) bool { return o.Code == 1 && o.Newest > s.Last }) {
+			j.add(false, s.Client, Finding{
+				Kind: "no_idempotence", Topic: s.Name, Text: fmt.Sprintf("retries can write records twice to the topic %q", s.Name),
+				Evidence: fmt.Sprintf("%v sends batches without a producer id.", s.Client), Remedy: libraryOf(s.Client).idempotence + ".",
+			})
+		}
+	}
+	const many = 20
+	for _, s := range j.signs[WritesOnce] {
+		if s.Count >= many && j.recent(s.Last) && !j.also(s, KeepsWriting, func(o Sign) bool { return o.Newest > s.Last }) {
+			j.blame(false, s.Client, s.First, Finding{
+				Kind: "short_lived_producers", Probably: true, Topic: s.Name, Text: fmt.Sprintf("a program makes a new producer for each record of the topic %q", s.Name),
+				Evidence: fmt.Sprintf("%v has closed %d connections in %s, each after one or two records.", s.Client, s.Count, span(s.Last-s.First)),
+				Remedy:   "Create one producer when the program starts, and share it. Each new one costs several round trips, and cannot batch.",
+			})
+		}
+	}
+}

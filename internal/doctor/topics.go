@@ -1,0 +1,172 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"blumfeld/internal/spelling"
+)
+
+// logsOf returns all partitions of an application's topic, or none.
+func (j *judge) logsOf(topic string) (logs []Log) {
+	t := j.topics[topic]
+	if t == nil || t.Internal {
+		return nil
+	}
+	for _, p := range t.Partitions {
+		l, ok := j.logs[p.Place()]
+		if !ok {
+			return nil
+		}
+		logs = append(logs, l)
+	}
+	return logs
+}
+
+func everWritten(logs []Log) bool {
+	return slices.ContainsFunc(logs, func(l Log) bool { return l.End > 0 })
+}
+
+// similarTo returns the topic of which a name can be a misspelling, or "".
+func (j *judge) similarTo(name string) string {
+	const searches = 50 // each one looks at all topics
+	best, known := j.similar[name]
+	if known || len(j.similar) == searches {
+		return best
+	}
+	lower, limit := strings.ToLower(name), min(len(name)/4, 2)
+	for _, t := range j.Topics {
+		other := strings.ToLower(t.Name)
+		if d := spelling.Distance(lower, other, limit); d <= limit && t.Name != name && !t.Internal && (d == 0 || !siblings(lower, other)) {
+			best, limit = t.Name, d-1
+		}
+	}
+	j.similar[name] = best
+	return best
+}
+
+// siblings reports whether two names differ on purpose, like orders-1 and orders-2, or orders-eu and orders-us.
+func siblings(a, b string) bool {
+	x, y := strings.FieldsFunc(a, isSeparator), strings.FieldsFunc(b, isSeparator)
+	if slices.Equal(x, y) {
+		return false
+	}
+	long := func(words []string) string {
+		return withoutDigits(strings.Join(slices.DeleteFunc(words, func(w string) bool { return len(withoutDigits(w)) <= 3 }), "-"))
+	}
+	return long(x) == long(y)
+}
+
+func (j *judge) missingTopics() {
+	tell := func(c Client, topic, group string, waited time.Duration, problem bool) {
+		f := Finding{
+			Kind: "missing_topic", Group: group, Topic: topic, Text: fmt.Sprintf("a client waits for the topic %q, which does not exist", topic),
+			Evidence: fmt.Sprintf("%v has asked for it for %s.", c, span(waited)),
+			Remedy:   fmt.Sprintf("Correct the name, or run: blumfeld topic create %s.", operand(topic, "TOPIC")),
+		}
+		if similar := j.similarTo(topic); similar != "" {
+			problem, f.Remedy = true, fmt.Sprintf("Did you mean %q? %s", similar, f.Remedy)
+		}
+		j.add(problem, c, f)
+	}
+	subscribed := make(map[string]bool)
+	for _, g := range j.groups {
+		for _, m := range g.Members {
+			for _, topic := range m.Topics {
+				if waited := -max(g.at(m.Joined), g.at(g.Since)); j.topics[topic] == nil && waited >= patience && -g.at(m.Heard) <= stillDoes {
+					subscribed[topic] = true
+					tell(clientOf(m.Client), topic, g.ID, waited, len(m.Partitions) == 0)
+				}
+			}
+		}
+	}
+	for _, s := range j.signs[Misses] {
+		if j.topics[s.Name] != nil || subscribed[s.Name] || !s.Open || -s.First < patience {
+			continue
+		}
+		// Some consumers do not join without a topic, and ask only every five minutes. Other clients may just have looked whether it exists.
+		i := slices.IndexFunc(j.signs[SeeksGroup], func(o Sign) bool {
+			return o.Client == s.Client && (o.Newest-s.First).Abs() < patience && !slices.ContainsFunc(j.groups, func(g group) bool { return g.ID == o.Name && len(g.Members) > 0 })
+		})
+		if i >= 0 && -s.Last < 6*time.Minute {
+			tell(s.Client, s.Name, j.signs[SeeksGroup][i].Name, -s.First, true)
+		} else if s.goesOn() && s.Count >= 3 {
+			tell(s.Client, s.Name, "", -s.First, false)
+		}
+	}
+}
+
+// emptyHanded explains why consumers fetch and get nothing.
+func (j *judge) emptyHanded() {
+	for _, s := range j.signs[Reads] {
+		logs := j.logsOf(s.Name)
+		if !s.goesOn() || -s.First < patience || logs == nil {
+			continue
+		}
+		var records int64
+		for _, l := range logs {
+			records += l.Stable - l.Start
+		}
+		waits := fmt.Sprintf("%v has fetched for %s", s.Client, span(-s.First))
+		inThisRun := func(o Sign) bool { return o.Open || o.Last >= s.First }
+		asked := func(o Sign) bool { return o.Last >= s.First-patience }
+		switch {
+		case !everWritten(logs):
+			f := Finding{
+				Kind: "unwritten_topic", Group: j.groupOf(s), Topic: s.Name, Text: fmt.Sprintf("a consumer waits for the topic %q, which nobody writes", s.Name),
+				Evidence: waits + ", and the topic has never had a record.", Remedy: "Start the producer, or compare the names of the topic in both programs.",
+			}
+			if similar := j.similarTo(s.Name); everWritten(j.logsOf(similar)) {
+				f.Remedy = fmt.Sprintf("Did you mean %q, which has records? %s", similar, f.Remedy)
+				if f.Probably = j.knowsAll(Reads) && !slices.ContainsFunc(j.about(Reads, similar), Sign.goesOn); f.Probably {
+					f.Text = fmt.Sprintf("a consumer waits for the wrong topic: nobody writes %q, and nobody reads %q", s.Name, similar)
+				}
+			}
+			j.add(f.Probably, s.Client, f)
+		case records > 0 && j.knowsAll(Receives, Resumes) && j.also(s, AsksEnd, asked) && !j.also(s, Receives, inThisRun) && !j.also(s, Resumes, inThisRun):
+			j.add(false, s.Client, Finding{
+				Kind: "started_at_end", Group: j.groupOf(s), Topic: s.Name, Text: fmt.Sprintf("a consumer gets nothing, because it began at the end of the topic %q", s.Name),
+				Evidence: fmt.Sprintf("%s without a result. The topic has %s from before.", waits, count(records, "record")),
+				Remedy:   fmt.Sprintf("To read them, set %s. If its group has committed since, see blumfeld group reset.", libraryOf(s.Client).earliest),
+			})
+		}
+	}
+}
+
+func (j *judge) overtakenReaders() {
+	for _, s := range j.signs[Overtaken] {
+		// Without an earlier position, an offset like 0 only means "from the start".
+		if j.recent(s.Last) && j.topics[s.Name] != nil && (s.Code == 1 || j.also(s, Resumes, func(o Sign) bool { return o.First <= s.Last })) {
+			j.add(true, s.Client, Finding{
+				Kind: "overtaken_offsets", Group: j.groupOf(s), Topic: s.Name, Text: fmt.Sprintf("records of the topic %q were deleted before a consumer read them", s.Name),
+				Evidence: fmt.Sprintf("%s ago, %v asked for %s.", span(-s.Last), s.Client, s.Detail),
+				Remedy:   fmt.Sprintf("%s With %s, it skips only what is gone.", keepLonger(s.Name), libraryOf(s.Client).earliest),
+			})
+		}
+	}
+}
+
+func (j *judge) hotPartitions() {
+	const enough, percent = 1000, 80
+	for _, t := range j.Topics {
+		var hot Log
+		var most, all int64
+		for _, l := range j.logsOf(t.Name) {
+			if i := slices.IndexFunc(l.Marks, func(m Mark) bool { return j.recent(m.At) }); i >= 0 {
+				n := l.Written - l.Marks[i].Offset
+				if all += n; n > most && i < len(l.Marks)-1 { // producers send one burst to one partition on purpose
+					hot, most = l, n
+				}
+			}
+		}
+		if len(t.Partitions) > 1 && most >= enough && 100*most >= percent*all {
+			j.add(false, Client{}, Finding{
+				Kind: "hot_partition", Topic: t.Name, Text: fmt.Sprintf("one partition of the topic %q gets most of its records", t.Name),
+				Evidence: fmt.Sprintf("Partition %d got %d of the last %d records, although there are %d partitions.", hot.Partition, most, all, len(t.Partitions)),
+				Remedy:   "One consumer has to do all that work. Choose a key with more values, or no key if the order does not matter.",
+			})
+		}
+	}
+}
