@@ -76,6 +76,10 @@ type Config struct {
 	// APIs gets the table of the APIs for clients, and returns the table that the broker uses. Tests use it to replace
 	// handlers, for example to inject faults. If APIs is nil, the broker uses the unchanged table.
 	APIs func([]api.API) []api.API
+	// Faults lets the broker accept fault rules. FaultsOnLoopback does so only if no other machine can connect.
+	Faults, FaultsOnLoopback bool
+	// Chaos is the seed of the faults that the broker applies by itself and prints to TraceOut, or nil. It implies Faults.
+	Chaos *uint64
 }
 
 // The types of Config's functions; see package cluster.
@@ -136,6 +140,7 @@ func (c Config) runNode(ctx context.Context, begun time.Time) error {
 	if err == nil {
 		started.Duration = c.Now().Sub(begun)
 		n.announce(started)
+		n.startChaos()
 		<-running.Done()
 	}
 	if p, ok := errors.AsType[*pause](context.Cause(running)); ok {

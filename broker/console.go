@@ -41,10 +41,11 @@ func (n *node) pages(s *server.Server, site site, set *replica.Set, measured *me
 		InSync:    func() error { return checkInSync(n.controller.Image().Topics(), id) },
 		Metrics:   n.collector(s, measured),
 		Registry:  n.registryRoutes(schemas),
+		Controls:  n.controls(),
 		Login:     site.login(listeners, n.Now, s.Logger()),
 		Console: console.New(console.Options{
 			NodeID: id, Dial: s.DialFor, Visitor: n.visitors(s, schemas), Others: peer.Dialer{Network: n.Network}, Now: n.Now, Logger: n.Logger,
-			Facts: n.self.Facts, ActiveController: n.controller.Leader,
+			Facts: n.self.Facts, ActiveController: n.controller.Leader, Faults: n.faults.Banner,
 			Reclaim:  s.Reclaim,
 			Consumed: func() int64 { return s.Traffic().Consumed },
 			Go:       s.Background,

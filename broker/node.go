@@ -15,6 +15,7 @@ import (
 	"blumfeld/broker/cluster"
 	"blumfeld/broker/config"
 	"blumfeld/broker/door"
+	"blumfeld/broker/internal/faults"
 	"blumfeld/broker/internal/selfcheck"
 	"blumfeld/broker/join"
 	"blumfeld/broker/logdirs"
@@ -44,6 +45,7 @@ type node struct {
 	ready        readiness
 	lobby        *server.Lobby     // nil on a single node
 	self         *selfcheck.Broker // nil if the node is only a controller
+	faults       *faults.Set       // nil unless the start has allowed faults
 	links        *links
 	tap          trace.Tap
 	configured   config.Listeners

@@ -40,7 +40,7 @@ func (o options) notes(hasFile bool) (lines string) {
 	if o.secure {
 		lines += "The kcat command above also needs the option -F below.\n"
 	}
-	return lines
+	return lines + o.faults.note()
 }
 
 // announceAsKafka prints messages of Kafka's log. Some programs wait for one of them, for example testcontainers.

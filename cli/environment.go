@@ -30,6 +30,10 @@ const (
 	tokenFileVariable = "BLUMFELD_TOKEN_FILE"
 	// With `--container`: the default of `--secret-file`.
 	secretFileVariable = "BLUMFELD_SECRET_FILE"
+	// With `--container`: the default of `--faults`, `true` or `false`.
+	faultsVariable = "BLUMFELD_FAULTS"
+	// With `--container`: the default of `--chaos`.
+	chaosVariable = "BLUMFELD_CHAOS"
 )
 
 // environment has the variables of the process, in the form of os.Environ.

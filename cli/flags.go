@@ -25,6 +25,7 @@ type options struct {
 	temporary  bool              // run a broker for tests, and delete its data at the end
 	secure     bool
 	join       broker.JoinOptions
+	faults     faultOptions
 	trace      string
 	debug      string // address that serves Go's profiles, or ""
 	logLevel   slog.Level
@@ -83,6 +84,7 @@ func newFlags(getenv func(string) string) *flags {
 	f.BoolVar(&f.secure, "secure", false, "TLS, passwords and ACLs for a single node or with --join: create a certificate and the user admin, and write the configuration "+
 		"for clients to the folder client of the data directory")
 	f.addJoinFlags()
+	f.addFaultFlags()
 	f.StringVar(&f.file, "config", "", "read broker properties from this file; flags override its values; a broker also takes the file as its operand, like kafka-server-start")
 	f.BoolVar(&f.container, "container", false, "run in a container: also read broker properties from "+mountedProperties+
 		" and from the environment, as the images of Apache, Confluent, Bitnami and wurstmeister do")
@@ -106,6 +108,9 @@ func (f *flags) options(serves bool, env environment) (o options, err error) {
 		return options{}, fmt.Errorf("--log-level: %w", err)
 	}
 	if serves {
+		if o.faults, err = f.faultOptions(env); err != nil {
+			return options{}, err
+		}
 		if o.topics, err = parseTopics(f.topics, container.Topics(env, env.get(topicsVariable))); err != nil {
 			return options{}, err
 		}

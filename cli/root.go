@@ -18,6 +18,7 @@ import (
 	"blumfeld/cli/cluster"
 	"blumfeld/cli/group"
 	"blumfeld/cli/internal/checkup"
+	"blumfeld/cli/internal/faults"
 	"blumfeld/cli/kafkatools"
 	"blumfeld/cli/records"
 	"blumfeld/cli/schemas"
@@ -85,6 +86,8 @@ func clusterCommands(c *call.Call) []*cobra.Command {
 
 	// cluster:
 	commands = append(commands, cluster.Command(c), checkup.Command(c))
+
+	commands = append(commands, faults.Command(c))
 
 	return append(commands, access.Commands(c)...)
 }

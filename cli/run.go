@@ -91,6 +91,8 @@ func runNode(ctx context.Context, in *call.Call, f *flags, cmd *command, args []
 
 		ConsolePassword: o.password,
 		Join:            o.join,
+
+		Faults: o.faults.on, FaultsOnLoopback: o.faults.onLoopback, Chaos: o.faults.chaos,
 	}
 	if o.temporary {
 		c = withoutDurability(c)

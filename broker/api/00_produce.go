@@ -85,12 +85,18 @@ func produce(ctx context.Context, d *Deps, r *Request) Reply {
 			if _, hasMessage := errors.AsType[*controller.Error](err); hasMessage {
 				op.ErrorMessage = message(err)
 			}
+			if err == nil && r.faults != nil {
+				err = r.faults.beforeWrite(d, name, p, op)
+			}
 			if err == nil {
 				var w pending
 				w, err = produceOne(ctx, d, &schemas, r.Version, in.Acks, name, t.TopicID, p, check.verification, op)
 				if err == nil && !w.Appended.Duplicate {
 					w.Partition.Trail().Add(r.Received, doctor.MarkEvery, w.Appended.BaseOffset, w.Appended.LastOffset+1)
 					r.Evidence.Wrote(in, w.Partition.Topic(), p.Records, r.Received)
+				}
+				if err == nil && r.faults != nil && in.Acks != 0 {
+					err = r.faults.afterWrite(name, op)
 				}
 				if err == nil && !w.Done(in.Acks) {
 					waits = append(waits, w)

@@ -69,6 +69,9 @@ func (o *fetchOp) terms() fetchTerms {
 		b, _ := o.d.Controller.Image().Broker(o.follower.id)
 		t.registration = b.Epoch
 	}
+	if q := o.r.faults; q != nil && q.ForFetches {
+		t.faults = q.Request
+	}
 	return t
 }
 
@@ -222,6 +225,9 @@ func (o *fetchOp) readOnce() (ready bool) {
 				f.result.Slice = replica.Slice{}
 			}
 		}
+		if o.r.faults != nil && f.err == nil && f.preferred < 0 {
+			o.r.faults.afterRead(w, f)
+		}
 		if f.err != nil {
 			o.failed++
 		}
@@ -352,6 +358,7 @@ func (o *fetchOp) wait(ctx context.Context) Reply {
 			waiter.Reset(int64(o.minBytes))
 			continue
 		case <-timer.C:
+		case <-o.r.faults.woken():
 		case <-ctx.Done():
 		}
 		read()
@@ -367,6 +374,9 @@ func (o *fetchOp) finish() Reply {
 		o.release()
 		o.out.SessionID = o.d.Sessions.skip(o.session)
 		return answer(o.out)
+	}
+	if o.r.faults != nil {
+		o.r.faults.beforeRecords(o)
 	}
 	o.r.bill.charge(quota.Fetch, float64(o.bytes))
 	if o.failed > 0 {

@@ -49,6 +49,10 @@ func offsetCommit(ctx context.Context, d *Deps, r *Request) Reply {
 			case !known:
 				addCommitted(out, t, p.Partition, kerr.UnknownTopicOrPartition)
 			default:
+				if err := r.faults.beforeCommit(topic.Name, p.Partition); err != nil {
+					addCommitted(out, t, p.Partition, err)
+					continue
+				}
 				commit.Offsets = append(commit.Offsets, group.OffsetToCommit{
 					Topic: topic.Name, TopicID: topic.ID, Partition: p.Partition, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch,
 					Metadata: valueOf(p.Metadata),
@@ -60,11 +64,13 @@ func offsetCommit(ctx context.Context, d *Deps, r *Request) Reply {
 	if len(commit.Offsets) == 0 {
 		return answer(out) // as in Kafka, the broker does not look at the group if there is no offset to commit
 	}
+	commit.Faults = r.faults.forGroup()
 	return onceStored(d.Groups.Commit(commit), func(done group.CommitResponse, arrived bool) kmsg.Response {
 		for i, o := range commit.Offsets {
 			var err error = kerr.RequestTimedOut
 			if arrived {
 				err = done.Errs[i]
+				r.faults.afterCommit(o, err)
 			}
 			if r.Version < 9 && err == error(kerr.GroupIDNotFound) {
 				err = kerr.IllegalGeneration

@@ -21,6 +21,7 @@ func heartbeat(_ context.Context, d *Deps, r *Request) Reply {
 	beat := group.HeartbeatRequest{Group: in.Group}
 	beat.MemberID, beat.InstanceID, beat.Generation = in.MemberID, in.InstanceID, in.Generation
 	beat.Software = r.Software.name
+	beat.Faults = r.faults.forGroup()
 	return onceStored(d.Groups.Heartbeat(beat), func(err error, arrived bool) kmsg.Response {
 		switch {
 		case !arrived:

@@ -15,9 +15,14 @@ import (
 // The broker stores the decision to commit or abort, and then responds. After the
 // response, it writes the transaction markers.
 
-func endTxn(_ context.Context, d *Deps, r *Request) Reply {
+func endTxn(ctx context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.EndTxnRequest)
 	out := in.ResponseKind().(*kmsg.EndTxnResponse)
+	if r.faults != nil {
+		if out.ErrorCode = code(r.faults.beforeEnd(ctx, d, in)); out.ErrorCode != 0 {
+			return answer(out)
+		}
+	}
 	return onceStored(d.Txns.EndTxn(txn.EndTxnRequest{
 		Version: r.Version, TransactionalID: in.TransactionalID, ProducerID: in.ProducerID, Epoch: in.ProducerEpoch, Commit: in.Commit,
 	}), func(done txn.EndTxnResponse, arrived bool) kmsg.Response {

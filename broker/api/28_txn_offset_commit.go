@@ -47,6 +47,10 @@ func txnOffsetCommit(ctx context.Context, d *Deps, r *Request) Reply {
 			case !known:
 				addTxnCommitted(out, t, p.Partition, kerr.UnknownTopicOrPartition.Code)
 			default:
+				if err := r.faults.beforeCommit(topic.Name, p.Partition); err != nil {
+					addTxnCommitted(out, t, p.Partition, txnCommitError(r.Version, err))
+					continue
+				}
 				commit.Offsets = append(commit.Offsets, group.OffsetToCommit{
 					Topic: topic.Name, TopicID: topic.ID, Partition: p.Partition, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: valueOf(p.Metadata),
 				})
@@ -68,11 +72,13 @@ func txnOffsetCommit(ctx context.Context, d *Deps, r *Request) Reply {
 		return all(err)
 	}
 	commit.Guard = guard
+	commit.Faults = r.faults.forGroup()
 	return onceStored(d.Groups.CommitTxn(commit), func(done group.CommitResponse, arrived bool) kmsg.Response {
 		for i, o := range commit.Offsets {
 			var err error = kerr.RequestTimedOut
 			if arrived {
 				err = done.Errs[i]
+				r.faults.afterCommit(o, err)
 			}
 			addTxnCommitted(out, in.Topics[asked[i]], o.Partition, txnCommitError(r.Version, err))
 		}

@@ -47,6 +47,7 @@ func consumerGroupHeartbeat(_ context.Context, d *Deps, r *Request) Reply {
 		}
 	}
 	beat.Software = r.Software.name
+	beat.Faults = r.faults.forGroup()
 	return onceStored(d.Groups.HeartbeatConsumer(beat), func(a group.ConsumerHeartbeatResponse, arrived bool) kmsg.Response {
 		if !arrived {
 			a.Err = kerr.NotCoordinator

@@ -38,6 +38,7 @@ func streamsGroupHeartbeat(_ context.Context, d *Deps, r *Request) Reply {
 		return answer(out)
 	}
 	beat.Software = r.Software.name
+	beat.Faults = r.faults.forGroup()
 	beaten := d.Groups.HeartbeatStreams(beat)
 	return Reply{Wait: func(ctx context.Context) Reply {
 		a, arrived := awaitStored(ctx, beaten)

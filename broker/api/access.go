@@ -18,6 +18,7 @@ type Identity struct {
 	ByToken bool
 	// Node is true if the sender has proved that it is a node of this cluster. A node can read and write all metadata, so it may do everything.
 	Node  bool
+	Page  bool   // the sender is the console of this broker
 	proxy *Proxy // not nil if another broker speaks for the principal
 }
 

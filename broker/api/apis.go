@@ -9,6 +9,7 @@ import (
 
 	"blumfeld/broker/config"
 	"blumfeld/broker/internal/evidence"
+	"blumfeld/broker/internal/faults"
 	"blumfeld/broker/internal/pace"
 	"blumfeld/broker/replica"
 	"blumfeld/broker/share/coordinator"
@@ -64,6 +65,7 @@ type Deps struct {
 	Txns         *txn.Coordinator
 	Shares       *leader.Leader // the share partitions that this broker leads
 	Schemas      Schemas        // nil on a node that is only a controller
+	Faults       *faults.Set    // nil unless the start has allowed faults
 	// Operations has the handlers that this node has for the table in operations.go.
 	Operations map[private.Op]private.Handler
 	// AskTxnCoordinator sends a request to the transaction coordinator on another broker. It is nil on a single node.
@@ -104,7 +106,8 @@ type Request struct {
 	// the connection ends. If the field Reserve is nil, there is no limit. See responseBudget.
 	Reserve func(size int) error
 
-	bill *bill // nil while no client quota exists
+	bill   *bill          // nil while no client quota exists
+	faults *requestFaults // nil if no fault rule can hit the request
 
 	call *private.Call // only for the rule of an operation
 }
@@ -131,6 +134,8 @@ type Reply struct {
 	// Hangup is the reason to close the connection. The connection first sends all earlier
 	// responses.
 	Hangup error
+	// Fault names the fault rules that have applied to the request.
+	Fault string
 }
 
 // API is a type of request that this broker serves.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"blumfeld/broker/internal/faults"
 	"blumfeld/broker/replica"
 	"blumfeld/controller/metadata"
 )
@@ -49,6 +50,7 @@ type fetchTerms struct {
 	rack          string
 	version       int16
 	readCommitted bool
+	faults        *faults.Request // differs for each request, while a fault rule must see all partitions
 }
 
 // The caller of the methods below holds s.mu, unless s is new and not in the cache yet.

@@ -30,6 +30,8 @@ type Account struct {
 	mu        sync.Mutex
 	until     time.Time
 	fetchTurn time.Time // the end of the pause after a refused fetch, or zero
+
+	unbegun map[firstBatch]error // those that a fault rule has refused; only handlers use it
 }
 
 // Paused reports whether the connection must call TakePause before its next request.
@@ -64,6 +66,13 @@ func (a *Account) swapFetchTurn(turn time.Time) (old time.Time) {
 //
 // Deviation: the time of a request is that of its handler. So it includes waits for the metadata, but not the encoding of the response.
 func (a *Account) Handle(ctx context.Context, api *API, d *Deps, r *Request) Reply {
+	if d.Faults != nil {
+		return a.handleWithFaults(ctx, api, d, r)
+	}
+	return a.handle(ctx, api, d, r)
+}
+
+func (a *Account) handle(ctx context.Context, api *API, d *Deps, r *Request) Reply {
 	rules := d.QuotaRules()
 	if rules == nil || isExempt(d, r) {
 		return api.Handle(ctx, d, r)

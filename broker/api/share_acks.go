@@ -80,6 +80,9 @@ func (a *shareAcks) apply(topic replica.TopicID, partition int32) {
 	}
 	if r.silent = r.err != nil; !r.silent {
 		a.acknowledges = true
+		if a.r.faults != nil {
+			a.r.faults.beforeAcknowledgement(a, topic, partition)
+		}
 		r.save, r.err = a.session.Acknowledge(topic, partition, a.batches, a.config)
 	}
 	a.results = append(a.results, r)

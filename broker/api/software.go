@@ -10,6 +10,7 @@ import (
 type Software struct {
 	name              string
 	minInitialDelayMs int32
+	broker            bool // the client says that it is a broker, which only its rights can prove
 }
 
 // Learn reads the name of the library, if the request has it.
@@ -23,6 +24,7 @@ func (s *Software) Learn(request kmsg.Request) {
 		return
 	}
 	s.name = strings.Clone(in.ClientSoftwareName[:min(len(in.ClientSoftwareName), 64)])
+	s.broker = s.name == "blumfeld" && in.ClientSoftwareVersion == "unknown"
 	if s.name == "kafka-python" && strings.HasPrefix(in.ClientSoftwareVersion, "3.") {
 		s.minInitialDelayMs = 250
 	}

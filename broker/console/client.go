@@ -47,6 +47,7 @@ func (c *console) newClient(ctx context.Context, who Visitor) *client {
 	kafka, err := kgo.NewClient(
 		kgo.WithContext(context.WithoutCancel(ctx)), kgo.SeedBrokers(ownAddress), kgo.ClientID(clientID), kgo.DisableClientMetrics(),
 		kgo.BrokerMaxReadBytes(maxResponse), kgo.RequestRetries(2),
+		kgo.SoftwareNameAndVersion("blumfeld", "unknown"), // like each connection between brokers, so that fault rules spare it
 		kgo.Dialer(func(ctx context.Context, _, address string) (net.Conn, error) {
 			switch id, known := cl.brokerAt(ctx, address); {
 			case known && id == c.NodeID: // behind a port mapping, a broker cannot reach the address that it announces

@@ -58,6 +58,8 @@ type Options struct {
 	Facts func(sees func(topic string) bool) verdict.Facts
 	// ActiveController returns a node id, or -1 if this broker knows none. It can be nil.
 	ActiveController func() int32
+	// Faults returns the warning that the broker fails on purpose, or "". It can be nil.
+	Faults func(withRules bool) string
 	// Reclaim returns free memory to the operating system. The console calls it after a page with large records.
 	Reclaim func()
 	Trace   Tracer
@@ -240,10 +242,20 @@ func (c *console) serve(r route) http.Handler {
 			v.title = "Not allowed"
 		}
 		c.write(w, status, page, frame{
-			Title: v.title, Section: r.section, Host: v.host, User: who.name(), Token: c.token(who), Notes: v.allNotes(), Page: data, Took: c.Now().Sub(v.now),
+			Title: v.title, Section: r.section, Host: v.host, User: who.name(), Token: c.token(who), Notes: append(c.banner(who), v.allNotes()...), Page: data, Took: c.Now().Sub(v.now),
 			Stale: c.stale(), Root: rootOf(request.URL),
 		})
 	})
+}
+
+// banner returns the note about faults, if there is one.
+func (c *console) banner(who Visitor) []string {
+	if c.Faults != nil {
+		if text := c.Faults(who.May(acl.Alter, acl.Cluster())); text != "" {
+			return []string{text}
+		}
+	}
+	return nil
 }
 
 func parseForm(r *http.Request) error {

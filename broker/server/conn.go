@@ -427,6 +427,10 @@ func (c *conn) respond(q pendingResponse) error {
 		if err := c.flush(); err != nil {
 			return err
 		}
+		if q.reply.Fault != "" {
+			c.reset()
+			return errStopping // the rule is in the log already
+		}
 		return q.reply.Hangup
 	}
 	if q.reply.Response == nil {

@@ -174,7 +174,7 @@ func (s *Server) accept(nc net.Conn, listener string, loopback bool) {
 	c.in.pool, c.out.chunks = &s.pool, &s.chunks
 	c.stream, c.identity.Principal = nc, acl.Anonymous
 	if page, isPage := nc.(*pageConn); isPage {
-		c.identity.Principal = page.principal
+		c.identity.Principal, c.identity.Page = page.principal, true
 	} else {
 		c.door = s.opts.Doors[listener]
 	}

@@ -83,6 +83,9 @@ func (t *tracer) response(conn uint64, r *api.Request, started time.Time, a Answ
 	line := t.head(conn, r, "response")
 	line = append(line, `,"latency_us":`...)
 	line = strconv.AppendInt(line, time.Since(started).Microseconds(), 10)
+	if a.Fault != "" {
+		line = appendString(append(line, `,"fault":`...), a.Fault)
+	}
 	switch {
 	case a.Hangup != nil:
 		line = append(line, `,"hangup":`...)

@@ -45,6 +45,7 @@ type Exchange struct {
 	Latency           time.Duration
 	Errors            []string // names of the error codes in the response
 	Hangup            string   // why the broker has closed the connection without a response; empty if it has not
+	Fault             string   // the fault rules that have applied
 	Request, Response []byte   // as JSON, without secrets; Response is empty if there is none
 }
 
@@ -88,7 +89,7 @@ func (v *viewer) request(_ uint64, r *api.Request, frame []byte) func(Answer) {
 		e.Time = time.Now()
 		e.Latency = e.Time.Sub(started)
 		e.ResponseSize = int64(a.Size)
-		e.response = a.Response
+		e.response, e.Fault = a.Response, a.Fault
 		if a.Hangup != nil {
 			e.Hangup = a.Hangup.Error()
 		}

@@ -32,6 +32,8 @@ type Options struct {
 	Console http.Handler
 	// Registry serves the schema registry. It can be nil. AddHealth does not use it.
 	Registry http.Handler
+	// Controls are the routes with which a test changes the broker, by the first part of their path. AddHealth does not use them.
+	Controls map[string]http.Handler
 	// Login has the password for the console and the metrics. If it is nil, only programs on this machine can see them. AddHealth does not
 	// use it.
 	Login *Login
@@ -73,6 +75,10 @@ func NewHandler(o Options) http.Handler {
 	return AddHealth(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c := connectionOf(r.Context()); o.Listeners[c.Listener].TLS && !c.Encrypted {
 			plain(w, http.StatusBadRequest, "This port of a Kafka broker (Blumfeld) has TLS. Write https:// instead of http://.\n")
+			return
+		}
+		if h := o.controlOf(r); h != nil {
+			access.serveControl(h, o.Rights, w, r)
 			return
 		}
 		if o.Registry != nil && wantsRegistry(r) { // not through the mux, which would redirect some paths

@@ -78,7 +78,7 @@ func (c *Call) Client(more ...kgo.Opt) (*kgo.Client, error) {
 	}
 	options := []kgo.Opt{
 		kgo.SeedBrokers(seeds...), kgo.ClientID(cmp.Or(strings.TrimSpace(c.config.Properties["client.id"]), "blumfeld")), kgo.DisableClientMetrics(),
-		kgo.SoftwareNameAndVersion("blumfeld", "unknown"), // so the doctor takes no command for an application
+		kgo.SoftwareNameAndVersion("blumfeld", "command"), // the doctor takes it for no application, and fault rules for no broker
 		kgo.RetryTimeout(timeout), kgo.RequestTimeoutOverhead(timeout), kgo.WithHooks(&c.contact),
 		kgo.MetadataMinAge(100 * time.Millisecond), // with the default, a command would pause for 5 s after a new leader or topic
 		kgo.Dialer(func(ctx context.Context, _, address string) (net.Conn, error) { return c.Open(ctx, address) }),

@@ -1,0 +1,53 @@
+package broker
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"blumfeld/broker/internal/faults"
+	"blumfeld/broker/peer"
+	"blumfeld/broker/server"
+	"blumfeld/broker/settings"
+)
+
+// allowFaults returns the rules of this broker, or nil if its start does not allow faults.
+func (n *node) allowFaults() *faults.Set {
+	open := slices.ContainsFunc(n.listeners, func(l *server.Listener) bool { return !l.Loopback() })
+	if n.Faults || n.Chaos != nil || n.FaultsOnLoopback && !open {
+		n.faults = faults.New(n.Logger)
+		if open && n.Values.Policy() == nil {
+			n.Logger.Warn("faults are on, and there is no authorizer: each client that can connect can make this broker fail")
+		}
+	}
+	return n.faults
+}
+
+// startChaos comes after Ready, whose line must be the first.
+func (n *node) startChaos() {
+	if n.Chaos != nil && n.faults != nil {
+		n.faults.StartChaos(*n.Chaos, n.TraceOut)
+	}
+}
+
+// controls returns web.Options.Controls.
+func (n *node) controls() map[string]http.Handler {
+	return map[string]http.Handler{
+		"faults": faults.Routes{Set: n.faults, Node: settings.NodeID(n.Values), Others: n.otherBrokersFor},
+	}
+}
+
+func (n *node) otherBrokersFor(request context.Context) map[int32]string {
+	who, _ := server.VisitorOf(request)
+	others := make(map[int32]string)
+	for _, b := range n.controller.Image().Brokers() {
+		others[b.ID] = ""
+		for _, e := range b.Endpoints {
+			if e.Listener == who.Listener && e.Host != "" && !b.Fenced {
+				others[b.ID] = peer.Address(e.Host, e.Port)
+			}
+		}
+	}
+	delete(others, settings.NodeID(n.Values))
+	return others
+}

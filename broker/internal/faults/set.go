@@ -1,0 +1,172 @@
+// Package faults owns the fault rules of one broker: their counts, their routes, and the choices of --chaos. It must not know Kafka's
+// requests, logs or coordinators: the handlers ask it at the moments at which a fault can happen, and carry the fault out.
+package faults
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"blumfeld/internal/fault"
+)
+
+const (
+	maxActive = 100
+	maxKept   = 1000 // with those that have ended, whose counts a test reads at its end
+)
+
+// Set has the rules. It needs no goroutine: a rule expires when somebody looks at it.
+type Set struct {
+	logger *slog.Logger
+	armed  atomic.Bool // there is chaos, or a rule that may be active
+
+	mu           sync.Mutex // no other lock is taken under it
+	kept, active []*rule    // by id
+	lastID       int
+	chaos        *chaos
+	forFetches   chan struct{} // closed by the next new rule that can hit a fetch
+}
+
+type rule struct {
+	fault.Rule
+	id               int // 0: chaos has chosen it
+	name             string
+	expires          time.Time
+	matched, applied int
+	began, cleared   chan struct{} // nil for chaos
+}
+
+// New returns a set without rules.
+func New(logger *slog.Logger) *Set { return &Set{logger: logger, forFetches: make(chan struct{})} }
+
+// Armed reports whether a fault may be due.
+func (s *Set) Armed() bool { return s.armed.Load() }
+
+func (r *rule) state(now time.Time) string {
+	switch {
+	case r.applied > 0 && r.applied == r.Limit():
+		return fault.Done
+	case now.Before(r.expires):
+		return fault.Active
+	}
+	return fault.Expired
+}
+
+func (r *rule) status() fault.Status {
+	return fault.Status{ID: r.id, Rule: r.String(), State: r.state(time.Now()), Matched: r.matched, Applied: r.applied, Expires: r.expires.UTC()}
+}
+
+func (r *rule) hitsFetches() bool { return r.On == fault.Fetch || r.Kind == fault.Outage }
+
+// current returns the active rules. The caller holds mu.
+func (s *Set) current() []*rule {
+	now := time.Now()
+	s.active = slices.DeleteFunc(s.active, func(r *rule) bool { return r.state(now) != fault.Active })
+	s.armed.Store(len(s.active) > 0 || s.chaos != nil)
+	return s.active
+}
+
+func (s *Set) add(a fault.Addition) (fault.Status, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case len(s.current()) == maxActive:
+		return fault.Status{}, fmt.Errorf("%d rules are active, which is the limit: clear some", maxActive)
+	case a.ID != 0 && (a.ID <= s.lastID || a.ID > math.MaxInt32):
+		return fault.Status{}, fmt.Errorf("the id %d is not free: the next one is %d", a.ID, s.lastID+1)
+	case len(s.kept) == maxKept:
+		oldest := slices.IndexFunc(s.kept, func(r *rule) bool { return !slices.Contains(s.active, r) })
+		s.kept = slices.Delete(s.kept, oldest, oldest+1)
+	}
+	s.lastID = max(a.ID, s.lastID+1)
+	r := &rule{
+		Rule: a.Rule, id: s.lastID, name: fmt.Sprintf("fault rule %d (%s)", s.lastID, a.Rule), expires: time.Now().Add(a.Rule.Life()),
+		began: make(chan struct{}), cleared: make(chan struct{}),
+	}
+	s.kept, s.active = append(s.kept, r), append(s.active, r)
+	if s.armed.Store(true); r.hitsFetches() {
+		close(s.forFetches)
+		s.forFetches = make(chan struct{})
+	}
+	return r.status(), nil
+}
+
+// Clear removes a rule, or all for the id 0, and ends their delays. It returns their last counts.
+func (s *Set) Clear(id int) []fault.Status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	removed, meant := []fault.Status{}, func(r *rule) bool { return id == 0 || r.id == id }
+	for _, r := range s.kept {
+		if meant(r) {
+			removed = append(removed, r.status())
+			close(r.cleared)
+		}
+	}
+	s.kept, s.active = slices.DeleteFunc(s.kept, meant), slices.DeleteFunc(s.active, meant)
+	return removed
+}
+
+func (s *Set) list() fault.List {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := fault.List{Rules: []fault.Status{}, NextID: s.lastID + 1}
+	for _, r := range s.kept {
+		l.Rules = append(l.Rules, r.status())
+	}
+	if s.chaos != nil {
+		l.Chaos = &s.chaos.seed
+	}
+	return l
+}
+
+func (s *Set) find(id int) (*rule, fault.Status) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i := slices.IndexFunc(s.kept, func(r *rule) bool { return r.id == id }); i >= 0 {
+		return s.kept[i], s.kept[i].status()
+	}
+	return nil, fault.Status{}
+}
+
+// await returns when a rule has applied or ended.
+func (s *Set) await(ctx context.Context, id int, patience time.Duration) {
+	if r, _ := s.find(id); r != nil {
+		select {
+		case <-r.began:
+		case <-r.cleared:
+		case <-time.After(min(patience, time.Until(r.expires))):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// Banner returns the console's warning, or "" if no fault is due. Rules name topics and users, so not every visitor may see them.
+func (s *Set) Banner(withRules bool) string {
+	const shown = 3
+	if s == nil {
+		return ""
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	rules, text := s.current(), "This broker fails on purpose."
+	if s.chaos != nil {
+		text += fmt.Sprintf(" It runs with --chaos %d.", s.chaos.seed)
+	} else if len(rules) == 0 {
+		return ""
+	}
+	if !withRules || len(rules) == 0 {
+		return text
+	}
+	for _, r := range rules[:min(len(rules), shown)] {
+		text += fmt.Sprintf(" Fault rule %d: %s.", r.id, r.Rule)
+	}
+	if len(rules) > shown {
+		text += fmt.Sprintf(" And %d more.", len(rules)-shown)
+	}
+	return text + " The command blumfeld fault clear removes all rules."
+}

@@ -1,0 +1,101 @@
+package faults
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"blumfeld/cli/call"
+	"blumfeld/cli/terminal"
+	"blumfeld/internal/fault"
+)
+
+const kinds = `Add a rule that makes the brokers fail. FAULT is one of:
+
+  lose-ack    write, then close the connection
+  in-doubt    write, then answer REQUEST_TIMED_OUT
+  delay=2s    handle the request, and answer late
+  error=NAME  refuse with this error of Kafka
+  redeliver   remove a member just before its commit, so that its records come again
+  evict       remove a member from its group
+  rebalance   take a member's partitions, and assign them again
+  fence       start a second producer just before the commit of a transaction
+  abort       refuse the commit of a transaction with TRANSACTION_ABORTABLE
+  outage      close the connection at each request, for the time of --for`
+
+func addCommand(c *call.Call) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "add FAULT", Short: "Add a rule that makes the brokers fail", Long: kinds,
+		ValidArgsFunction: cobra.FixedCompletions(fault.Kinds(), cobra.ShellCompDirectiveNoFileComp),
+		Example: `  blumfeld fault add redeliver --group billing
+  blumfeld fault add error=NOT_ENOUGH_REPLICAS --topic orders --client shop --for 10s`,
+	}
+	cmd.Flags().SortFlags = false
+	finish := fault.AddFlags(cmd.Flags())
+	only := cmd.Flags().Int32("broker", 0, "tell only the broker with this `ID`")
+	cmd.RunE = c.Run(func(ctx context.Context, args []string) error {
+		rule, err := finish(args)
+		if err != nil {
+			return call.Errorf(call.Usage, "%w", err)
+		}
+		brokers, err := survey(ctx, c)
+		if err != nil {
+			return err
+		}
+		a := fault.Addition{Rule: rule}
+		for _, b := range brokers {
+			a.ID = max(a.ID, b.NextID)
+		}
+		if cmd.Flags().Changed("broker") {
+			if brokers = slices.DeleteFunc(brokers, func(b *broker) bool { return b.Node != *only }); len(brokers) == 0 {
+				return call.Errorf(call.NotFound, "no running broker has the id %d", *only)
+			}
+		}
+		if err := add(ctx, c, brokers, a); err != nil {
+			return err
+		}
+		t := sum(brokers, 0)[0]
+		return c.Print(t, func() error {
+			c.Printf("Added rule %d: %s\n", t.ID, t.Rule)
+			if len(brokers) > 1 && rule.Limit() > 0 {
+				c.Notef("Each of the brokers %s counts for itself.\n", terminal.List(t.Brokers))
+			}
+			return nil
+		})
+	})
+	return cmd
+}
+
+// add gives a rule to all these brokers or to none: with a part of them, a test would depend on where the leaders are. Afterwards their lists
+// have only this rule.
+func add(ctx context.Context, c *call.Call, brokers []*broker, a fault.Addition) error {
+	for _, b := range brokers {
+		if b.err != nil {
+			return call.Errorf(c.Explain(b.err).Code, "no rule was added, because of broker %d: %w", b.Node, b.err).Try("--broker ID tells only one broker.")
+		}
+	}
+	for i, b := range brokers {
+		b.Rules = make([]fault.Status, 1)
+		err := ask(ctx, c, b.address, http.MethodPost, "/faults", a, &b.Rules[0])
+		if err == nil {
+			continue
+		}
+		for _, told := range brokers[:i] {
+			if err := ask(context.WithoutCancel(ctx), c, told.address, http.MethodDelete, path(a.ID), nil, new(fault.List)); err != nil {
+				c.Notef("warning: broker %d may keep rule %d: %v\n", told.Node, a.ID, err)
+			}
+		}
+		if errors.As(err, new(*fault.Refusal)) {
+			if b.read(ctx, c); b.NextID > a.ID { // another command was faster
+				a.ID = b.NextID
+				return add(ctx, c, brokers, a)
+			}
+		}
+		return fmt.Errorf("broker %d: %w", b.Node, err)
+	}
+	return nil
+}

@@ -1,0 +1,158 @@
+package faults
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+
+	"blumfeld/cli/call"
+	"blumfeld/internal/fault"
+)
+
+const maxResponse = 16 << 20
+
+// ask sends one HTTP request to the Kafka port of a broker, after the login of a Kafka client.
+func ask(ctx context.Context, c *call.Call, address, method, path string, body, result any) error {
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.Timeout, call.DefaultTimeout))
+	defer cancel()
+	var content bytes.Buffer
+	if body != nil {
+		if err := json.NewEncoder(&content).Encode(body); err != nil {
+			return err
+		}
+	}
+	// The broker refuses host names that it does not know, because of web pages.
+	request, err := http.NewRequestWithContext(ctx, method, "http://localhost"+path, &content)
+	if err != nil {
+		return err
+	}
+	conn, err := c.Enter(ctx, address)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}
+	response, err := transport.RoundTrip(request)
+	if errors.Is(err, context.Canceled) || call.IsDenied(err) {
+		return err
+	} else if err != nil {
+		return call.Errorf(call.Unreachable, "%s does not answer HTTP: %w", address, err).Try("This command needs a running Blumfeld; Apache Kafka lacks it.")
+	}
+	defer response.Body.Close()
+	answer, refusal := json.NewDecoder(io.LimitReader(response.Body, maxResponse)), new(fault.Refusal)
+	if response.StatusCode < 300 {
+		c.FoundRegistry() // so no later error makes the command doubt the port
+		return answer.Decode(result)
+	}
+	if answer.Decode(refusal) != nil || refusal.Code/100 != response.StatusCode {
+		if response.StatusCode == http.StatusServiceUnavailable {
+			return call.Errorf(call.Unreachable, "%s is not ready", address)
+		}
+		return call.Errorf(call.Failed, "%s answers with the HTTP status %d: it may be an older Blumfeld, which lacks this command", address, response.StatusCode)
+	}
+	switch c.FoundRegistry(); refusal.Code {
+	case 40101:
+		return call.Errorf(call.Denied, "%s needs a login", address).Try("Give a file with the login to --command-config.")
+	case 40301:
+		return call.Errorf(call.Denied, "%w", refusal)
+	case 40401:
+		return call.Errorf(call.NotFound, "%w", refusal)
+	}
+	return refusal
+}
+
+// broker is one broker with its rules, or with the reason why they are unknown.
+type broker struct {
+	fault.List
+	address string
+	err     error
+}
+
+func (b *broker) read(ctx context.Context, c *call.Call) {
+	var l fault.List
+	if b.err = ask(ctx, c, b.address, http.MethodGet, "/faults", nil, &l); b.err == nil {
+		b.List = l
+	}
+}
+
+// survey reads the rules of all brokers that are alive. It needs no request that a rule can hit.
+func survey(ctx context.Context, c *call.Call) ([]*broker, error) {
+	seeds, err := c.Seeds()
+	if err != nil {
+		return nil, err
+	}
+	first := new(broker)
+	for _, first.address = range seeds {
+		if first.read(ctx, c); first.err == nil {
+			break
+		} else if err == nil || isDown(c, err) {
+			err = first.err
+		}
+	}
+	if first.err != nil {
+		return nil, err
+	}
+	all := []*broker{first}
+	for _, id := range slices.Sorted(maps.Keys(first.Brokers)) {
+		if address := first.Brokers[id]; address != "" {
+			all = append(all, &broker{List: fault.List{Node: id}, address: address})
+		} else {
+			c.Notef("warning: broker %d is left out: it is down, or lacks this listener\n", id)
+		}
+	}
+	var reading sync.WaitGroup
+	for _, b := range all[1:] {
+		reading.Go(func() { b.read(ctx, c) })
+	}
+	reading.Wait()
+	slices.SortFunc(all, func(a, b *broker) int { return cmp.Compare(a.Node, b.Node) })
+	return all, ctx.Err()
+}
+
+func isDown(c *call.Call, err error) bool {
+	return err != nil && c.Explain(err).Code == call.Unreachable
+}
+
+// gap returns the error of a broker that may have rules, but has not told them.
+func gap(c *call.Call, brokers []*broker) error {
+	for _, b := range brokers {
+		if b.err != nil && c.Explain(b.err).Code != call.Failed { // a broker without faults has no rules
+			return call.Errorf(c.Explain(b.err).Code, "the rules of broker %d are unknown: %w", b.Node, b.err)
+		}
+	}
+	return nil
+}
+
+// total is a rule with the counts of all brokers that have it.
+type total struct {
+	fault.Status
+	Brokers []int32 `json:"brokers"`
+}
+
+// sum adds up the rule with an id, or each rule for 0.
+func sum(brokers []*broker, id int) []total {
+	totals := []total{}
+	for _, b := range brokers {
+		for _, r := range b.Rules {
+			if i := slices.IndexFunc(totals, func(t total) bool { return t.ID == r.ID && t.Rule == r.Rule }); i >= 0 {
+				t := &totals[i]
+				t.Matched, t.Applied, t.Brokers = t.Matched+r.Matched, t.Applied+r.Applied, append(t.Brokers, b.Node)
+				if r.State == fault.Active || t.State == fault.Expired {
+					t.State = r.State
+				}
+			} else if id == 0 || r.ID == id {
+				totals = append(totals, total{r, []int32{b.Node}})
+			}
+		}
+	}
+	slices.SortStableFunc(totals, func(a, b total) int { return cmp.Compare(a.ID, b.ID) })
+	return totals
+}
