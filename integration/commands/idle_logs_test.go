@@ -45,7 +45,7 @@ func TestViewsLetLogsSleep(t *testing.T) {
 			"/metrics", "/readyz", "/console/", "/console/topics", "/console/partitions?name=orders", "/console/readers?name=orders",
 			"/console/configuration?name=prices", "/console/groups", "/console/brokers", "/console/schemas",
 			"cluster status", "cluster controllers", "cluster dirs", "cluster transactions", "cluster strays",
-			"topic list", "topic describe orders", "group list",
+			"topic list", "topic describe orders", "group list", "doctor",
 		}
 		views = append(views, ofGroup...)
 		look := func(view string) {

@@ -110,6 +110,7 @@ func (j *judge) merge() {
 		}
 		for _, g := range r.Groups {
 			j.groups = append(j.groups, group{g, r.Now})
+			all = append(all, group{g, r.Now}.shareReaders()...)
 		}
 		for _, at := range r.Dropped {
 			if j.recent(at) {

@@ -31,6 +31,19 @@ func allowance(m grouphistory.Client) time.Duration {
 	return time.Duration(m.RebalanceTimeoutMs) * time.Millisecond
 }
 
+// shareReaders returns the signs that the members of a share group would leave if they used Fetch.
+func (g group) shareReaders() (signs []Sign) {
+	if !strings.EqualFold(g.Type, admin.ShareGroup) {
+		return nil
+	}
+	for _, m := range g.Members {
+		for topic := range m.Partitions {
+			signs = append(signs, Sign{Act: Reads, Client: clientOf(m.Client), Name: topic, First: max(g.at(m.Joined), g.at(g.Since)), Last: g.at(m.Heard), Open: true})
+		}
+	}
+	return signs
+}
+
 // departures judges how members have gone. Of each program, the last case counts.
 func (j *judge) departures(g group) {
 	judged := make(map[string]bool)

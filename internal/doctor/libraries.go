@@ -27,7 +27,7 @@ func libraryOf(c Client) library {
 		l.name = "java"
 	case has("rdkafka"), has("confluent-kafka"), has("kcat"):
 		l.name, l.slow, l.maxSize = "librdkafka", "Poll more often, or raise max.poll.interval.ms", "message.max.bytes"
-	case has("kgo"):
+	case name == "kgo":
 		return library{
 			name: "franz-go", slow: "Take fewer records with PollRecords, or raise kgo.RebalanceTimeout", idempotence: "Remove kgo.DisableIdempotentWrite",
 			session: "kgo.SessionTimeout", commit: "CommitRecords, after kgo.DisableAutoCommit", earliest: "kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())",

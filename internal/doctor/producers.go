@@ -40,7 +40,7 @@ func (j *judge) refusals() {
 		}
 		why := err.Message
 		if s.Detail != "" {
-			why += fmt.Sprintf(" (%s)", s.Detail)
+			why += fmt.Sprintf(", %q", s.Detail)
 		}
 		over := j.also(s, Writes, func(o Sign) bool { return o.Last >= calm(s.First, s.Last, s.Count) })
 		j.add(!over, s.Client, Finding{

@@ -120,7 +120,7 @@ func (j *judge) emptyHanded() {
 			}
 			if similar := j.similarTo(s.Name); everWritten(j.logsOf(similar)) {
 				f.Remedy = fmt.Sprintf("Did you mean %q, which has records? %s", similar, f.Remedy)
-				if f.Probably = j.knowsAll(Reads) && !slices.ContainsFunc(j.about(Reads, similar), Sign.goesOn); f.Probably {
+				if f.Probably = j.knowsAll(Reads) && !j.Reports[0].OnlyOwn && !slices.ContainsFunc(j.about(Reads, similar), Sign.goesOn); f.Probably {
 					f.Text = fmt.Sprintf("a consumer waits for the wrong topic: nobody writes %q, and nobody reads %q", s.Name, similar)
 				}
 			}

@@ -1,0 +1,189 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/admin"
+	gh "blumfeld/internal/grouphistory"
+	"blumfeld/internal/verdict"
+)
+
+// The times in these tests are seconds before the report.
+func ago(s int) Moment     { return -time.Duration(s) * time.Second }
+func then(s int) time.Time { return time.Unix(1e9, 0).Add(ago(s)) }
+
+type change func(*Facts)
+
+func sign(broker int, act Act, name string, code int16, count, first, last int) change {
+	return func(f *Facts) {
+		f.Reports[broker].Signs = append(f.Reports[broker].Signs, Sign{
+			Act: act, Client: Client{ID: "shop-1", Host: "h"}, Name: name, Code: code, Detail: "kafka:9092", Count: count,
+			First: ago(first), Newest: ago(first), Last: ago(last), Open: last < 10,
+		})
+	}
+}
+
+func shop() gh.Client {
+	return gh.Client{MemberID: "m", ClientID: "shop-1", Host: "h", RebalanceTimeoutMs: 6000}
+}
+
+func event(at int, e gh.Event) change {
+	e.Time, e.Client, e.Joined, e.Heard = then(at), shop(), then(at+7), then(at+1)
+	return func(f *Facts) { f.Reports[0].Groups[0].Events = append(f.Reports[0].Groups[0].Events, e) }
+}
+
+// member reads the topic, and has committed an offset at a time.
+func member(joined int, offset int64, at int) change {
+	return func(f *Facts) {
+		g := &f.Reports[0].Groups[0]
+		g.Settled, g.Offsets = then(joined), map[string]map[int32]Commit{"orders": {0: {offset, ago(at)}}}
+		g.Members = []gh.Member{{Client: shop(), Stay: gh.Stay{Joined: then(joined), Heard: then(1), Advanced: then(at)}, Partitions: map[string][]int32{"orders": {0}}}}
+	}
+}
+
+func log(l Log) change { return func(f *Facts) { f.Reports[1].Logs["orders"][0] = l } }
+
+func TestJudge(t *testing.T) {
+	left, expired := gh.Event{Kind: gh.Left}, gh.Event{Kind: gh.Removed, Cause: gh.SessionExpired}
+	slow := gh.Event{Kind: gh.Left, Reason: "consumer poll timeout has expired."}
+	lost, refused := sign(0, Directed, "L", LoopbackAddress, 1, 20, 20), sign(0, Refused, "orders", kerr.MessageTooLarge.Code, 1, 30, 30)
+	reads, asks := sign(1, Reads, "orders", 0, 9, 30, 1), sign(1, AsksEnd, "orders", 0, 1, 30, 30)
+	takes, fenced, fencedAgain := sign(0, TakesOver, "t", 0, 3, 9, 1), sign(0, Fenced, "t", 1, 1, 5, 5), sign(1, Fenced, "t", 3, 1, 1, 1)
+	detour := func(f *Facts) { f.Detours = map[string]string{"kafka:9092": "localhost:9092"} }
+	open := func(f *Facts) {
+		f.Transactions = []admin.Transaction{{ID: "t", Began: then(30), Partitions: []admin.Place{{Topic: "orders"}}}}
+		f.Reports[1].Logs["orders"][0].Stable = 5
+	}
+	waits := sign(1, ReadsCommitted, "orders", 0, 9, 30, 1)
+	for _, c := range []struct {
+		name, want string // ! marks a problem, and ? a guess
+		changes    []change
+	}{
+		{"a reason", "!slow_consumer", []change{event(20, slow), event(10, slow)}},
+		{"an old reason", "", []change{event(400, slow)}},
+		{"faster since", "", []change{event(20, slow), member(10, 10, 5)}},
+		{"slow by a rule", "", []change{event(20, slow), sign(1, Faulted, "", 0, 1, 25, 25)}},
+		{"restarts", "", []change{event(20, left), event(10, left)}},
+		{"rejoins", "!slow_consumer?", []change{event(20, left), event(10, left), sign(0, Rejoins, "g", 0, 1, 17, 17)}},
+		{"subscribes anew", "", []change{event(10, left), sign(0, Rejoins, "g", 0, 1, 9, 9)}},
+		{"misses a rebalance", "!slow_consumer?", []change{event(10, gh.Event{Kind: gh.Removed, Cause: gh.MissedRebalance})}},
+		{"commits after its session", "!slow_consumer?", []change{event(10, gh.Event{Kind: gh.Removed, Cause: gh.SessionExpired, LateCommit: true})}},
+		{"evicted", "", []change{event(10, gh.Event{Kind: gh.Removed, Cause: gh.Fault, LateCommit: true})}},
+		{"died", "!dead_consumer?", []change{event(10, expired)}},
+		{"died and returned", "", []change{event(10, expired), event(5, gh.Event{Kind: gh.Joined})}},
+		{"a static member stops", "", []change{event(30, gh.Event{Kind: gh.Left, Cause: gh.WillReturn}), event(10, expired)}},
+
+		{"catches up", "", []change{member(900, 5, 3)}},
+		{"a long batch", "stuck_consumer?", []change{member(900, 5, 30)}},
+		{"stuck", "!stuck_consumer?", []change{member(900, 5, 400)}},
+		{"just assigned", "", []change{member(8, 5, 400)}},
+		{"the first record for long", "", []change{member(900, 5, 400), log(Log{Stable: 9, End: 9, Written: 9, Marks: []Mark{{ago(500), 0}, {ago(2), 5}}})}},
+		{"only markers", "", []change{member(900, 5, 400), log(Log{Stable: 7, End: 7, Written: 5, Marks: []Mark{{ago(500), 0}}})}},
+		{"overtaken", "!overtaken_offsets", []change{member(900, 2, 400), log(Log{Start: 9, Stable: 9, End: 9})}},
+		{"begins at 0", "", []change{sign(1, Overtaken, "orders", 0, 1, 5, 5)}},
+
+		{"at the end", "started_at_end", []change{reads, asks}},
+		{"at its commit", "", []change{reads, asks, sign(0, Resumes, "orders", 0, 1, 30, 5)}},
+		{"served by another broker", "", []change{reads, asks, sign(0, Receives, "orders", 0, 1, 20, 20)}},
+		{"nobody writes", "unwritten_topic", []change{reads, log(Log{})}},
+		{"nobody writes for a share group", "unwritten_topic", []change{member(30, 0, 30), log(Log{}), func(f *Facts) { f.Reports[0].Groups[0].Type = "share" }}},
+		{"looks whether it exists", "", []change{sign(0, Misses, "ordres", 0, 1, 12, 9)}},
+		{"keeps asking", "missing_topic", []change{sign(0, Misses, "prices", 0, 9, 12, 1)}},
+		{"a typo", "!missing_topic", []change{sign(0, Misses, "ordres", 0, 9, 12, 1)}},
+		{"created since", "", []change{sign(0, Misses, "orders", 0, 9, 12, 1)}},
+
+		{"sent to loopback", "!unreachable_address?", []change{lost}},
+		{"returns to another broker", "", []change{lost, sign(1, Arrives, "L", 0, 1, 19, 19)}},
+		{"perhaps at a silent broker", "", []change{lost, func(f *Facts) { f.Partial = true }}},
+		{"a health check", "", []change{sign(0, Directed, "L", OtherAddress, 30, 200, 10)}},
+		{"the doctor is lost", "!unreachable_address", []change{detour}},
+		{"only the doctor is lost", "unreachable_address", []change{detour, sign(1, Arrives, "L", 0, 1, 19, 19)}},
+
+		{"refused", "!refused_records", []change{refused, sign(0, Writes, "orders", 1, 9, 60, 28)}},
+		{"goes on well", "refused_records", []change{refused, sign(0, Writes, "orders", 1, 9, 60, 1)}},
+		{"repaired", "", []change{refused, sign(1, Writes, "orders", 1, 1, 20, 20)}},
+		{"a duel", "!fencing_producers", []change{takes, fenced, fencedAgain}},
+		{"one zombie", "", []change{takes, fenced, sign(1, Fenced, "t", 1, 1, 5, 5)}},
+		{"timeouts", "", []change{fenced, fencedAgain}},
+		{"forgotten", "!blocking_transaction", []change{open, waits, sign(1, Transacts, "t", 0, 1, 30, 30)}},
+		{"long, but at work", "blocking_transaction", []change{open, waits, sign(1, Transacts, "t", 0, 1, 30, 1)}},
+		{"a few one-shots", "", []change{sign(0, WritesOnce, "orders", 0, 12, 30, 1)}},
+		{"many, on two brokers", "short_lived_producers?", []change{sign(0, WritesOnce, "orders", 0, 12, 30, 1), sign(1, WritesOnce, "orders", 0, 12, 30, 1)}},
+		{"one burst", "", []change{log(Log{Stable: 5000, End: 5000, Written: 5000, Marks: []Mark{{ago(9), 0}}})}},
+		{"hot", "hot_partition", []change{log(Log{Stable: 5000, End: 5000, Written: 5000, Marks: []Mark{{ago(9), 0}, {ago(3), 3000}}})}},
+	} {
+		f := Facts{
+			Since: DefaultSince, Topics: []*admin.Topic{{Name: "orders", Partitions: []*admin.Partition{{Topic: "orders"}, {Topic: "orders", ID: 1}}}},
+			Reports: []Report{
+				{Now: then(0), Groups: []Group{{Group: gh.Group{ID: "g", Type: "classic"}}}},
+				{Node: 1, Now: then(3600), Logs: map[string][]Log{"orders": {{Stable: 10, End: 10, Written: 10, Marks: []Mark{{ago(900), 0}}}, {Partition: 1}}}},
+			},
+		}
+		for _, change := range c.changes {
+			change(&f)
+		}
+		d := Judge(f, nil)
+		var got []string
+		for i, one := range slices.Concat(d.Problems, d.Advice) {
+			if i < len(d.Problems) {
+				one.Kind = "!" + one.Kind
+			}
+			if strings.HasPrefix(one.Text, "probably ") {
+				one.Kind += "?"
+			}
+			got = append(got, one.Kind)
+		}
+		if strings.Join(got, " ") != c.want || d.Well == strings.Contains(c.want, "!") {
+			t.Errorf("%s: want %q, got %+v", c.name, c.want, d)
+		}
+	}
+}
+
+func TestVerdictCounts(t *testing.T) {
+	if d := Judge(Facts{}, verdict.Findings{{Kind: "no_leader"}}); d.Well {
+		t.Error("well without a leader")
+	}
+	if d := Judge(Facts{}, verdict.Findings{{Kind: "unchecked"}}); !d.Well || len(d.Unchecked) != 1 {
+		t.Errorf("a gap gives %+v", d)
+	}
+}
+
+func TestSimilarNames(t *testing.T) {
+	j := &judge{similar: map[string]string{}}
+	for _, name := range []string{"orders", "sales-eu", "shard1", "user.events"} {
+		j.Topics = append(j.Topics, &admin.Topic{Name: name})
+	}
+	for name, want := range map[string]string{
+		"order": "orders", "ORDERS": "orders", "orders ": "orders", "user_events": "user.events", "salse-eu": "sales-eu",
+		"orders": "", "sales-us": "", "shard2": "", "orders-2": "", "offers": "",
+	} {
+		if got := j.similarTo(name); got != want {
+			t.Errorf("%q is like %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestLibraries(t *testing.T) {
+	for c, want := range map[Client]string{
+		{ID: "sarama", Software: "apache-kafka-java"}: "java", {Software: "confluent-kafka-python"}: "librdkafka", {ID: "rdkafka"}: "librdkafka",
+		{Software: "kgo"}: "franz-go", {ID: "sarama"}: "sarama", {ID: "aiokafka-0.14.0"}: "aiokafka", {ID: "kafka-python-producer-1"}: "kafka-python",
+		{ID: "kafkajs"}: "kafkajs", {ID: "stockgo"}: "",
+	} {
+		if got := libraryOf(c).name; got != want {
+			t.Errorf("%#v uses %q, want %q", c, got, want)
+		}
+	}
+}
+
+func TestNamesInCommands(t *testing.T) {
+	for name, want := range map[string]string{"billing-1": "billing-1", "a;b": "X", "$(a)": "X", "--all": "X", "a b": "X"} {
+		if got := operand(name, "X"); got != want {
+			t.Errorf("%q becomes %q", name, got)
+		}
+	}
+}
