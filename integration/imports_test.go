@@ -230,7 +230,7 @@ var allowed = map[string][]string{
 	"internal/doctor":          {"admin", "internal/grouphistory", "internal/spelling", "internal/verdict"},
 	"internal/doctor/examine":  {"admin", "internal/doctor", "internal/private"},
 	"internal/spelling":        {},
-	"broker/internal/evidence": {"broker/replica", "controller/group", "internal/doctor", "internal/grouphistory", "internal/private", "protocol/batch", "security/acl"},
+	"broker/internal/evidence": {"broker/replica", "controller/group", "controller/metadata", "internal/doctor", "internal/grouphistory", "internal/private", "protocol/batch", "security/acl"},
 	"broker/internal/trail":    {},
 	"cli/internal/checkup":     {"admin", "cli/call", "cli/terminal", "internal/doctor", "internal/doctor/examine", "internal/verdict"},
 
@@ -260,6 +260,8 @@ var everywhere = []string{"internal/background", "internal/backoff", "internal/h
 
 // allowedInTests lists additional packages that test files may import.
 var allowedInTests = map[string][]string{
+	"broker/internal/evidence": {"broker/internal/trail"},
+
 	"broker/internal/strays": {"logstore/vfs"},
 
 	"broker/balance": {"controller/liveness", "controller/store"},

@@ -104,7 +104,9 @@ func produce(ctx context.Context, d *Deps, r *Request) Reply {
 			}
 			if err != nil {
 				refuse(leaders, op, name, err)
-				r.Evidence.Refused(in, name, p.Records, op, r.Received)
+				if !byRule(err) {
+					r.Evidence.Refused(in, name, p.Records, op, r.Received)
+				}
 				failed = err
 			}
 		}

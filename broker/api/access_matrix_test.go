@@ -126,7 +126,7 @@ func TestMatrixOfOperations(t *testing.T) {
 	describers, nodes := []acl.Operation{acl.Describe, acl.Alter}, []acl.Operation{acl.ClusterAction}
 	suffice := map[private.Op][]acl.Operation{ // on the cluster
 		private.ReadSchemas: nodes, private.WriteSchemas: nodes, private.CompareStray: nodes, private.CheckLog: nodes,
-		private.ListStrays: describers, private.ReportHealth: describers, private.DeleteStrays: {acl.Alter},
+		private.ListStrays: describers, private.ReportEvidence: describers, private.ReportHealth: describers, private.DeleteStrays: {acl.Alter},
 	}
 	withBothPolicies(t, func(t *testing.T, open bool) {
 		f := newCallFixture(t)
@@ -152,7 +152,9 @@ func TestMatrixOfOperations(t *testing.T) {
 		for _, right := range acl.Operations(acl.ClusterType) {
 			f.sender.Principal = "User:" + right.String()
 			f.allow(right, acl.Cluster())
-			check(func(op private.Op) bool { return slices.Contains(suffice[op], right) })
+			check(func(op private.Op) bool {
+				return slices.Contains(suffice[op], right) || open && op == private.ReportEvidence // for this, an open topic is enough
+			})
 		}
 	})
 }

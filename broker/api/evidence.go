@@ -6,18 +6,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/broker/internal/evidence"
+	"blumfeld/broker/internal/faults"
 	"blumfeld/internal/doctor"
 	"blumfeld/internal/private"
 )
 
 // KeepEvidence lets a broker remember what its clients do, and tell the doctor.
 func (d *Deps) KeepEvidence() {
-	d.Evidence = &evidence.Ledger{NodeID: d.NodeID, TopicName: func(id [16]byte) string {
-		if t, ok := d.Partitions.Image().TopicByID(id); ok {
-			return t.Name
-		}
-		return ""
-	}}
+	d.Evidence = &evidence.Ledger{NodeID: d.NodeID, Image: d.Partitions.Image}
 	d.Operations[private.ReportEvidence] = evidence.Reporter{
 		Ledger: d.Evidence, Set: d.Partitions, Groups: d.Groups, Now: d.Now,
 		UserOf: func(rights private.Rights) string { return rights.(*Access).client.Principal },
@@ -77,4 +73,10 @@ func (o *fetchOp) noteResults() {
 			o.r.Evidence.Overtaken(w.topic, w.partition, w.offset, start, o.r.Received)
 		}
 	}
+}
+
+// byRule reports whether a fault rule has caused an error, which then says nothing about the application.
+func byRule(err error) bool {
+	_, ok := errors.AsType[*faults.Error](err)
+	return ok
 }

@@ -30,7 +30,7 @@ func operations() map[private.Op]operation {
 		private.DeleteStrays:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Alter, acl.Cluster()) }},
 		private.GroupHistory:   {0, 0, describesGroup},
 		private.WriteSchemas:   {0, 0, forVisitor},
-		private.ReportEvidence: {0, 0, func(*Deps, *Request) error { return nil }}, // the handler leaves out what the caller may not see
+		private.ReportEvidence: {0, 0, describesSomething},
 		private.ReportHealth:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }},
 	}
 }
@@ -49,6 +49,14 @@ func describesGroup(_ *Deps, r *Request) error {
 		return kerr.InvalidGroupID
 	}
 	return r.Check(acl.Describe, acl.Group(string(r.call.Data)))
+}
+
+// describesSomething is the rule for a call whose handler leaves out what the caller may not see.
+func describesSomething(_ *Deps, r *Request) error {
+	if r.MaySome(acl.Describe) || r.MaySome(acl.Read) || r.MaySome(acl.Write) {
+		return nil
+	}
+	return r.Check(acl.Describe, acl.Cluster())
 }
 
 // forVisitor is the rule for what another broker passes on. The handler checks the rights on each item.

@@ -133,6 +133,9 @@ func (c *conn) work(r *api.Request, do func() api.Reply) api.Reply {
 	c.lastActive.Store(now.UnixMilli())
 	if reply.Wait == nil {
 		c.s.counts.Add(r, &reply, now)
+		if reply.Fault != "" {
+			r.Evidence.Faulted(now)
+		}
 		if r.Key == kmsg.Produce.Int16() {
 			c.s.opts.Deps.Pace.Produced(now, now.Sub(r.Received))
 		} else {

@@ -97,6 +97,8 @@ func TestDoctorOnConsumers(t *testing.T) {
 		wait.Pass(10 * time.Second)
 		c.diagnoses("!overtaken_offsets")
 		c.diagnoses("", "--since", "2s")
+		c.do("topic alter old retention.ms=30d --yes").want(0)
+		c.diagnoses("")
 	})
 }
 

@@ -10,7 +10,11 @@ import (
 func (j *judge) addresses() {
 	const remedy = "Clients use the bootstrap address only for their first request. Set the broker's advertised.listeners to an address that they can reach"
 	told := make(map[string]bool)
-	for _, s := range j.signs[Directed] {
+	for _, s := range slices.Concat(j.signs[Directed], j.signs[Greeted]) {
+		// A consumer of librdkafka asks only for the brokers, again and again. kcat -L begins like that too.
+		if s.Act == Greeted && (s.Count < 3 || j.also(s, Lists, func(o Sign) bool { return o.Last >= s.Last-stillDoes })) {
+			continue
+		}
 		works, fails := j.Detours[s.Detail]
 		arrived := slices.ContainsFunc(j.about(Arrives, s.Name), func(o Sign) bool { return o.Client.Host == s.Client.Host })
 		if arrived || !j.knowsAll(Arrives) || !j.recent(s.Last) || -s.First < patience/2 {
@@ -26,7 +30,7 @@ func (j *judge) addresses() {
 			f.Evidence, f.Remedy = f.Evidence+" It fails for this command too.", remedy+", such as "+works+"."
 		case s.Code == LoopbackAddress:
 			f.Evidence += " For this client, the address means its own machine or container."
-		case !s.Open || s.Count < 3:
+		case s.Act == Greeted || !s.Open || s.Count < 3:
 			continue
 		}
 		told[s.Detail] = true

@@ -173,7 +173,7 @@ func (j *judge) add(problem bool, c Client, f Finding) {
 // blame is add for what a fault rule can cause as well. The trouble has begun at `from`.
 func (j *judge) blame(problem bool, c Client, from Moment, f Finding) {
 	if slices.ContainsFunc(j.signs[Faulted], func(s Sign) bool {
-		return (s.Client == Client{} || alike(s.Client, c)) && s.Last >= from-stillDoes
+		return alike(s.Client, c) && s.Last >= from-stillDoes
 	}) {
 		j.lacks("what fault rules may have caused")
 		return

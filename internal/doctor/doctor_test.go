@@ -100,6 +100,8 @@ func TestJudge(t *testing.T) {
 		{"sent to loopback", "!unreachable_address?", []change{lost}},
 		{"returns to another broker", "", []change{lost, sign(1, Arrives, "L", 0, 1, 19, 19)}},
 		{"perhaps at a silent broker", "", []change{lost, func(f *Facts) { f.Partial = true }}},
+		{"bootstraps in vain", "!unreachable_address?", []change{sign(0, Greeted, "L", LoopbackAddress, 5, 20, 1)}},
+		{"only lists", "", []change{sign(0, Greeted, "L", LoopbackAddress, 5, 20, 1), sign(0, Lists, "L", 0, 5, 20, 1)}},
 		{"a health check", "", []change{sign(0, Directed, "L", OtherAddress, 30, 200, 10)}},
 		{"the doctor is lost", "!unreachable_address", []change{detour}},
 		{"only the doctor is lost", "unreachable_address", []change{detour, sign(1, Arrives, "L", 0, 1, 19, 19)}},

@@ -104,6 +104,8 @@ const (
 // The acts with a listener.
 const (
 	Directed Act = "directed" // it has named a topic, and got the address in Detail; Code says what is odd about it
+	Greeted  Act = "greeted"  // the same, but it has asked only for the brokers
+	Lists    Act = "lists"    // it has asked for all topics
 	Arrives  Act = "arrives"  // it does what clients do only at an advertised address; Client has no ID
 	Faulted  Act = "faulted"  // a fault rule has hit it
 )
@@ -124,6 +126,7 @@ type Sign struct {
 	Count       int    // what healthy clients do counts only once a second
 	First, Last Moment
 	Newest      Moment // when a connection last did it for its first time
+	Altered     bool   `json:",omitempty"` // for Overtaken and Refused: the topic has other settings now
 	Open        bool   // one of these connections still exists
 }
 

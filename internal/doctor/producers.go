@@ -19,7 +19,7 @@ func calm(first, last Moment, n int) Moment {
 func (j *judge) refusals() {
 	for _, s := range j.signs[Refused] {
 		// The connection that was refused can go on with other records, which repairs nothing.
-		if !j.recent(s.Last) || j.also(s, Writes, func(o Sign) bool { return o.Newest > s.Last }) {
+		if !j.recent(s.Last) || j.also(s, Writes, func(o Sign) bool { return o.Newest > s.Last || s.Altered && o.Last > s.Last }) {
 			continue
 		}
 		err, topic := kerr.TypedErrorForCode(s.Code), operand(s.Name, "TOPIC")

@@ -138,7 +138,7 @@ func (j *judge) emptyHanded() {
 func (j *judge) overtakenReaders() {
 	for _, s := range j.signs[Overtaken] {
 		// Without an earlier position, an offset like 0 only means "from the start".
-		if j.recent(s.Last) && j.topics[s.Name] != nil && (s.Code == 1 || j.also(s, Resumes, func(o Sign) bool { return o.First <= s.Last })) {
+		if j.recent(s.Last) && !s.Altered && j.topics[s.Name] != nil && (s.Code == 1 || j.also(s, Resumes, func(o Sign) bool { return o.First <= s.Last })) {
 			j.add(true, s.Client, Finding{
 				Kind: "overtaken_offsets", Group: j.groupOf(s), Topic: s.Name, Text: fmt.Sprintf("records of the topic %q were deleted before a consumer read them", s.Name),
 				Evidence: fmt.Sprintf("%s ago, %v asked for %s.", span(-s.Last), s.Client, s.Detail),

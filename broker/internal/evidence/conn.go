@@ -117,6 +117,13 @@ func (c *Conn) tell(d deed, detail string, now time.Time) (open int) {
 
 func (c *Conn) arrives(now time.Time) { c.does(deed{act: doctor.Arrives, name: c.listener}, now) }
 
+// Faulted notes that a fault rule has applied to a request.
+func (c *Conn) Faulted(now time.Time) {
+	if c != nil {
+		c.event(deed{act: doctor.Faulted, name: c.listener}, "", now)
+	}
+}
+
 // Fetches reports whether it is time to call Reads again. Only a handler may call it.
 func (c *Conn) Fetches(now time.Time) bool {
 	if c == nil || now.Before(c.fetchDue) {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"blumfeld/controller/metadata"
 	"blumfeld/internal/doctor"
 )
 
@@ -25,8 +26,8 @@ const owns doctor.Act = "owns"
 
 // Ledger has the signs of one broker. A nil Ledger remembers nothing.
 type Ledger struct {
-	NodeID    int32
-	TopicName func(id [16]byte) string
+	NodeID int32
+	Image  func() *metadata.Image
 
 	mu      sync.Mutex
 	signs   map[doctor.Act]map[key]*sign
@@ -46,6 +47,7 @@ type key struct {
 
 type sign struct {
 	id, detail          string // of the last case
+	settings            int64  // see Ledger.settings
 	count, open         int
 	first, last, newest time.Time
 }
@@ -73,6 +75,7 @@ func (l *Ledger) add(k key, now time.Time) *sign {
 		s = &sign{newest: now.Add(-24 * time.Hour)}
 		l.signs[k.act][k] = s
 	}
+	s.settings = l.settings(k.deed)
 	gap := seriesGap
 	switch {
 	case k.act == doctor.WritesOnce:
@@ -87,6 +90,16 @@ func (l *Ledger) add(k key, now time.Time) *sign {
 		s.last = now
 	}
 	return s
+}
+
+// settings returns the revision of a topic's configuration, for the acts that it can cause.
+func (l *Ledger) settings(d deed) int64 {
+	if d.act == doctor.Overtaken || d.act == doctor.Refused {
+		if t, ok := l.Image().Topic(d.name); ok {
+			return t.ConfigRevision
+		}
+	}
+	return 0
 }
 
 // makeRoom drops the oldest of a few signs, if possible one without a connection.

@@ -75,9 +75,10 @@ func TestAddresses(t *testing.T) {
 		l, got := new(Ledger), int16(fits)
 		out := &kmsg.MetadataResponse{Brokers: []kmsg.MetadataResponseBroker{{Host: c.advertised, Port: 9092}}, Topics: make([]kmsg.MetadataResponseTopic, 1)}
 		conn := l.Open(doctor.Client{Host: c.client}, "L", c.arrived)
-		if conn.Answered(new(kmsg.MetadataRequest), out, time.Time{}); len(signsOf(l).Signs) > 0 {
-			t.Errorf("%v: a list of all topics leaves a sign", c)
+		if conn.Answered(new(kmsg.MetadataRequest), out, time.Time{}); len(signsOf(l).Signs) != 1 || signsOf(l).Signs[0].Act != doctor.Lists {
+			t.Errorf("%v: a list of all topics leaves %v", c, signsOf(l).Signs)
 		}
+		l.Forget()
 		conn.Answered(&kmsg.MetadataRequest{Topics: make([]kmsg.MetadataRequestTopic, 1)}, out, time.Time{})
 		for _, s := range signsOf(l).Signs {
 			got = s.Code

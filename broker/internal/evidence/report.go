@@ -58,6 +58,7 @@ func (l *Ledger) addSigns(r *doctor.Report) {
 			r.Signs = append(r.Signs, doctor.Sign{
 				Act: k.act, Client: k.program, Name: k.name, Code: k.code, Detail: s.detail, Count: s.count,
 				First: s.first.Sub(r.Now), Last: s.last.Sub(r.Now), Newest: s.newest.Sub(r.Now), Open: s.open > 0,
+				Altered: s.settings != l.settings(k.deed),
 			})
 		}
 	}
@@ -67,11 +68,11 @@ func (l *Ledger) addSigns(r *doctor.Report) {
 func hideSigns(r *doctor.Report, rights private.Rights, user string) {
 	r.OnlyOwn = !rights.May(acl.Describe, acl.Cluster())
 	r.Signs = slices.DeleteFunc(r.Signs, func(s doctor.Sign) bool {
-		if s.Act == owns || r.OnlyOwn && s.Client.User != user && s.Client != (doctor.Client{}) {
+		if s.Act == owns || r.OnlyOwn && s.Client.User != user {
 			return true
 		}
 		switch s.Act {
-		case doctor.Directed, doctor.Arrives, doctor.Faulted:
+		case doctor.Directed, doctor.Greeted, doctor.Lists, doctor.Arrives, doctor.Faulted:
 			return false
 		case doctor.SeeksGroup, doctor.Rejoins:
 			return !rights.May(acl.Describe, acl.Group(s.Name))

@@ -19,7 +19,9 @@ func (c *Conn) Answered(request kmsg.Request, response kmsg.Response, now time.T
 	}
 	switch out := response.(type) {
 	case *kmsg.MetadataResponse:
-		if len(request.(*kmsg.MetadataRequest).Topics) > 0 {
+		if in := request.(*kmsg.MetadataRequest); in.Topics == nil || in.Version == 0 && len(in.Topics) == 0 {
+			c.does(deed{act: doctor.Lists, name: c.listener}, now)
+		} else {
 			c.metadata(out, now)
 		}
 	case *kmsg.FindCoordinatorResponse:
@@ -91,11 +93,14 @@ func (c *Conn) metadata(out *kmsg.MetadataResponse, now time.Time) {
 		}
 	}
 	i := slices.IndexFunc(out.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == c.ledger.NodeID })
-	if !found || i < 0 {
+	if !found && len(out.Topics) > 0 || i < 0 {
 		return
 	}
 	host, port := out.Brokers[i].Host, strconv.Itoa(int(out.Brokers[i].Port))
 	d := deed{doctor.Directed, c.listener, doctor.OtherAddress}
+	if !found {
+		d.act = doctor.Greeted
+	}
 	switch localHost, localPort, _ := net.SplitHostPort(c.local); {
 	case isLoopback(host) && !isLoopback(localHost) && localHost != c.program.Host:
 		d.code = doctor.LoopbackAddress
@@ -115,8 +120,8 @@ func (c *Conn) offsets(out *kmsg.OffsetFetchResponse, now time.Time) {
 	}
 	for _, g := range out.Groups {
 		for _, t := range g.Topics {
-			if t.Topic == "" {
-				t.Topic = c.ledger.TopicName(t.TopicID)
+			if topic, ok := c.ledger.Image().TopicByID(t.TopicID); ok {
+				t.Topic = topic.Name
 			}
 			if slices.ContainsFunc(t.Partitions, func(p kmsg.OffsetFetchResponseGroupTopicPartition) bool { return p.Offset >= 0 }) {
 				c.does(deed{act: doctor.Resumes, name: t.Topic}, now)
