@@ -121,6 +121,8 @@ func actions() []action {
 			do: func(w *world, _ string, nodes []*node) error { return w.cut(nodes[:1], nodes[1:]) }},
 		{usage: "cut-to NODE NODE...", weight: 1, pick: pickCut,
 			do: func(w *world, _ string, nodes []*node) error { return w.cut(nodes[1:], nodes[:1]) }},
+		// Fault rules hit the load, and go on into the next step.
+		{usage: "faults", weight: 2, lasts: 3 * time.Second, do: (*world).addFaults, pick: func(p *plan) bool { return len(p.up()) > 0 }},
 		// The disk and the network of the node work again.
 		{usage: "repair NODE", weight: 5, do: each(func(w *world, n *node) error { w.repair(n); return nil }),
 			pick: func(p *plan) bool { return p.one(p.faulty) && p.outOf(&p.faulty) }},

@@ -166,6 +166,9 @@ func (w *world) launch(n *node, more ...string) {
 	w.bury(n)
 	o := w.options(n)
 	o.Args = append(o.Args, more...)
+	if n.binary == w.Binary { // the released version lacks the flag
+		o.Args = append(o.Args, "--faults")
+	}
 	w.logf("%v starts at %s %s", n, o.Addr(), strings.Join(more, " "))
 	n.earlier += fmt.Sprintln("== step", w.load.step, o.Binary, strings.Join(o.Flags(), " "))
 	w.must(w.site.On(n.host, func() (err error) {

@@ -90,6 +90,7 @@ type node struct {
 	filter func(network.Network) network.Network // nil without a firewall
 
 	beforeVoter func(context.Context, broker.VoterOptions) error // can be nil
+	adjust      func(*broker.Config)                             // can be nil
 }
 
 // process is one call of broker.Run.
@@ -225,6 +226,9 @@ func (m *machines) launch(i int) {
 			}
 			return open(ctx, o)
 		}
+	}
+	if adjust := m.node[i].adjust; adjust != nil {
+		adjust(&c)
 	}
 	m.node[i].process = p
 	m.running.Go(func() {

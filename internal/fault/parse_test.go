@@ -1,0 +1,92 @@
+package fault
+
+import (
+	"encoding/json"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestParse(t *testing.T) {
+	for line, want := range map[string]string{
+		"--group=billing   redeliver":                             "redeliver --group billing",
+		"error=not_enough_replicas --for 600s --topic orders":     "error=NOT_ENOUGH_REPLICAS --topic orders --for 10m",
+		`delay=1500ms --on fetch --client "a \"b\"" --every 2`:    `delay=1.5s --on fetch --client 'a "b"' --every 2`,
+		`lose-ack --on commit --group it\'s --skip 0`:             `lose-ack --group 'it'\''s'`,
+		"in-doubt --partition 0 --topic t --count 3 --user --all": "in-doubt --topic t --partition 0 --user --all --count 3",
+		"outage --all --for 1h":                                   "outage --all --for 1h",
+	} {
+		if r, err := Parse(line); err != nil || r.String() != want {
+			t.Errorf("%s: got %v, %v; want %s", line, r, err, want)
+		}
+	}
+}
+
+func TestWrongRuleNamesItsCause(t *testing.T) {
+	for line, want := range map[string]string{
+		"":                                      "name a fault",
+		"explode --all":                         `"explode" is no fault`,
+		"evict":                                 "or --all",
+		"evict=1 --all":                         "takes no value",
+		"evict billing":                         "belongs to no flag",
+		"evict --all --group g":                 "either --all",
+		"evict --group ''":                      "printable",
+		"evict --group 'a\x1b[2J'":              "printable",
+		"evict --group 'g":                      "not closed",
+		"evict --group a --group b":             "twice",
+		"evict --grup g":                        "unknown flag: --grup",
+		"evict --all --on fetch":                "takes no --on",
+		"evict --all --count 0":                 "at least 1",
+		"evict --all --for 25h":                 "24h",
+		"evict --transactional-id t":            "cannot select by --transactional-id",
+		"fence --group g":                       "fence cannot select by --group",
+		"delay=1s --on fetch --group g":         "delay on fetch cannot select by --group",
+		"delay --all":                           "delay=TIME",
+		"lose-ack --partition 1":                "needs --topic",
+		"lose-ack --all --on fetch":             "only on: produce, commit, end-txn",
+		"outage --all":                          "--for",
+		"error=NONE --all":                      "no error of Kafka",
+		"error=DUPLICATE_SEQUENCE_NUMBER --all": "nothing is written",
+		"error=PRODUCER_FENCED --all":           "use the fault fence",
+		"error=TRANSACTION_ABORTABLE --all":     "use the fault abort",
+		"error=REBALANCE_IN_PROGRESS --all":     "use the fault rebalance",
+	} {
+		if _, err := Parse(line); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %s", line, err, want)
+		}
+	}
+}
+
+func TestShellReadsARuleBack(t *testing.T) {
+	for _, name := range []string{"$(echo x)", "`echo x`", `it's "so" \'`, "a b;c&d|e", "*", "~", "#", "{a,b}", "ü"} {
+		r := Rule{Kind: Evict, Partition: -1, Sender: Sender{Group: name}}
+		out, err := exec.Command("sh", "-c", `printf '%s\n' `+r.String()).Output()
+		if got := strings.Split(string(out), "\n"); err != nil || !slices.Equal(got, []string{"evict", "--group", name, ""}) {
+			t.Errorf("%v: the shell reads %q, %v", r, got, err)
+		}
+	}
+}
+
+// A rule survives its way to a broker, and a refusal is one harmless line.
+func FuzzParse(f *testing.F) {
+	for _, kind := range Kinds() {
+		f.Add(kind + ` --topic t --partition 1 --client 'a b' --user "\\" --for 1m --skip 1 --every 2 --count 3`)
+	}
+	f.Add("error=INVALID_RECORD --on commit --group g --transactional-id t")
+	f.Add("lose-ack --all")
+	f.Fuzz(func(t *testing.T, line string) {
+		r, err := Parse(line)
+		if err != nil {
+			if strings.ContainsFunc(err.Error(), func(r rune) bool { return r < ' ' }) || len(err.Error()) > 4*maxWord {
+				t.Fatalf("the error is %q", err)
+			}
+			return
+		}
+		var back Rule
+		data, _ := json.Marshal(r)
+		if err := json.Unmarshal(data, &back); err != nil || back != r {
+			t.Fatalf("%#v returns as %#v, %v", r, back, err)
+		}
+	})
+}
