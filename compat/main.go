@@ -16,6 +16,9 @@
 // `install`. A client that no other client may disturb has a file `alone` with the reason. A run fails if it takes longer than
 // runLimit.
 //
+// Without COMPAT_ADDR, a run also fails if `blumfeld doctor` finds a problem during it or after it. The client's file `misbehaves` lists
+// the problems that its cases cause on purpose.
+//
 // This command owns the order of the clients and the total of their results. It
 // must not depend on the cases of a client.
 package main
@@ -34,6 +37,7 @@ import (
 	"syscall"
 	"time"
 
+	"blumfeld/compat/diagnosis"
 	"blumfeld/integration/process"
 )
 
@@ -126,7 +130,9 @@ func run(ctx context.Context, names []string, addr, brokers string) (clients []*
 			defer os.RemoveAll(data)
 			nodes := process.NewNodes()
 			if c.check(out, start(ctx, nodes, binary, data, brokers)) {
-				c.run(ctx, nodes.Addrs()[0], out)
+				addr := nodes.Addrs()[0]
+				ask := func() (diagnosis.Report, error) { return diagnosis.Ask(ctx, binary, addr) }
+				c.watch(ctx, out, ask, func() { c.run(ctx, addr, out) })
 			}
 			c.check(out, nodes.Stop(nodes.All()...))
 		}
