@@ -25,10 +25,10 @@ const askEvery = 2 * time.Second
 // excuse is a line of a client's file `misbehaves`: a problem that a case causes on purpose.
 type excuse struct {
 	kind string
-	name *regexp.Regexp // for one of Finding.Names
+	name *regexp.Regexp // for one of Finding.Names, or for the evidence if the names are random
 }
 
-var excuseLine = regexp.MustCompile(`^(\w+) +((?:group|topic|transactional_id|client)=\S*[^\s*]\S*) +# \S`)
+var excuseLine = regexp.MustCompile(`^(\w+) +((?:group|topic|transactional_id|client|evidence)=\S*[^\s*]\S*) +# \S`)
 
 func (c *client) excuses() (list []excuse, err error) {
 	file := filepath.Join(c.dir, "misbehaves")
@@ -84,7 +84,8 @@ func (c *client) watch(ctx context.Context, out io.Writer, ask func() (diagnosis
 	}
 	for _, key := range slices.Sorted(maps.Keys(problems)) {
 		f := problems[key]
-		if !slices.ContainsFunc(excuses, func(e excuse) bool { return e.kind == f.Kind && slices.ContainsFunc(f.Names(), e.name.MatchString) }) {
+		names := append(f.Names(), "evidence="+f.Evidence)
+		if !slices.ContainsFunc(excuses, func(e excuse) bool { return e.kind == f.Kind && slices.ContainsFunc(names, e.name.MatchString) }) {
 			err = errors.Join(err, fmt.Errorf("the doctor finds %v", f))
 		}
 	}

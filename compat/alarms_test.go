@@ -14,7 +14,7 @@ import (
 )
 
 func TestWatch(t *testing.T) {
-	slow := []diagnosis.Finding{{Kind: "slow_consumer", Group: "late-7"}}
+	slow := []diagnosis.Finding{{Kind: "slow_consumer", Group: "late-7", Evidence: "It took 9 s."}}
 	problem := diagnosis.Report{Problems: slow}
 	for name, c := range map[string]struct {
 		misbehaves    string
@@ -28,6 +28,7 @@ func TestWatch(t *testing.T) {
 		"cluster":         {during: diagnosis.Report{Cluster: []diagnosis.Finding{{Kind: "offline"}}}, failure: "offline"},
 		"no answer":       {err: errors.New("timeout"), failure: "timeout"},
 		"excused":         {misbehaves: "# title\n\nslow_consumer group=late-* # sleeps", during: problem},
+		"by its evidence": {misbehaves: "slow_consumer evidence=*took*9* # sleeps", during: problem},
 		"other kind":      {misbehaves: "dead_consumer group=late-* # dies", during: problem, failure: "group=late-7"},
 		"other field":     {misbehaves: "slow_consumer topic=late-* # sleeps", during: problem, failure: "group=late-7"},
 		"part of a name":  {misbehaves: "slow_consumer group=late # sleeps", during: problem, failure: "group=late-7"},

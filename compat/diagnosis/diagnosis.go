@@ -30,7 +30,7 @@ func (f Finding) Names() (names []string) {
 }
 
 func (f Finding) String() string {
-	return fmt.Sprintf("%s %s: %s %s", f.Kind, strings.Join(f.Names(), " "), f.Text, f.Evidence)
+	return fmt.Sprintf("%s %s: %s. %s", f.Kind, strings.Join(f.Names(), " "), f.Text, f.Evidence)
 }
 
 // Report is the doctor's answer.

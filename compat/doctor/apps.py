@@ -1,12 +1,14 @@
 """Runs applications with librdkafka. host.go describes them and their events."""
 
 import json
+import logging
 import os
 import sys
 import threading
 
 from confluent_kafka import Consumer, KafkaException, Producer
 
+logging.disable()  # the errors are intended
 printing = threading.Lock()
 
 
@@ -74,7 +76,7 @@ def produce(app, stop):
 
 
 def run(app, stop):
-    app["settings"]["log_level"] = 0
+    app["settings"]["logger"] = logging.getLogger()
     try:
         (consume if "group.id" in app["settings"] else produce)(app, stop)
     finally:

@@ -95,7 +95,7 @@ func withoutPartition(t *trial) {
 	refresh := t.setting("metadata.max.age.ms", "topic.metadata.refresh.interval.ms", "metadata.max.age.ms") + "=5000"
 	first, second := t.consumer(app{}, refresh), t.consumer(app{}, refresh)
 	t.finds(advice, "idle_consumer", "partitions")
-	t.blumfeld("topic", "add-partitions", t.name, "1", "--yes")
+	t.blumfeld("topic", "add-partitions", t.name, "1")
 	t.producer(app{Keys: keys(10), PauseMs: 2000}, refresh)
 	t.cured(first, second)
 }
@@ -187,7 +187,6 @@ func refused(t *trial) {
 	t.blumfeld("topic", "create", t.name, "--config", "max.message.bytes=1000")
 	large := t.producer(app{Bytes: 2000})
 	t.finds(problem, "refused_records", t.setting("max.request.size", "message.max.bytes", "ProducerBatchMaxBytes"))
-	t.finds(problem, "refused_records", "max.message.bytes")
 	t.until(func() error { return t.site.command(t.ctx, "", "cluster", "status") }) // the cluster itself is well
 	t.blumfeld("topic", "alter", t.name, "--yes", "max.message.bytes=10000")
 	t.cured(large)

@@ -221,7 +221,7 @@ class Grouping {
 
     @Test
     void slowMemberIsRemoved() throws Exception {
-        try (KafkaConsumer<String, String> slow = Records.consumer("group.id", group, "max.poll.interval.ms", "1000")) {
+        try (KafkaConsumer<String, String> slow = Records.consumer("group.id", group, "client.id", "slow-member", "max.poll.interval.ms", "1000")) {
             slow.subscribe(List.of(topic));
             Records.poll(slow, RECORDS);
             try (Member other = member(RangeAssignor.class)) {
