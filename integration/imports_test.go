@@ -178,13 +178,15 @@ var allowed = map[string][]string{
 
 	// Tools and tests that run Blumfeld as a process do not import the packages of the
 	// broker. The only exception is protocol/batch.
-	"compat":                {"integration/process"},
+	"compat":                {"compat/diagnosis", "integration/process"},
 	"compat/avro":           {"compat/report", "schema"},                                               // it compares our Avro schemas with those of Java, without a broker
 	"compat/broker":         {"compat/kafka", "integration/process"},                                   // some test cases kill their broker; this package starts a Blumfeld or an Apache Kafka for them
 	"compat/connect":        {"compat/broker", "compat/kafka", "compat/report", "integration/process"}, // some cases kill a broker; MirrorMaker copies from and to an Apache Kafka
 	"compat/differential":   {"integration/process", "protocol/batch", "security/acl"},                 // differential builds the batches that it sends, and reads the batches that it fetches
 	"compat/dump":           {"compat/kafka", "compat/report", "integration/process"},
 	"compat/import":         {"admin", "compat/broker", "compat/kafka", "compat/report", "integration/process"},
+	"compat/diagnosis":      {},
+	"compat/doctor":         {"compat/broker", "compat/diagnosis", "compat/report", "integration/process", "internal/backoff"},
 	"compat/helm":           {},
 	"compat/jsonschema":     {"compat/report", "schema/codec", "schema/jsonschema"}, // the official test suite calls the validator directly
 	"compat/kafka":          {},
