@@ -9,8 +9,9 @@ import (
 // addFaults adds rules that end by themselves, because a node that hangs or is cut off could not be told to clear them.
 func (w *world) addFaults(string, []*node) error {
 	for _, rule := range []string{
-		"outage --for 1s", "lose-ack --every 5 --for 5s", "in-doubt --every 7 --for 5s", "error=NOT_ENOUGH_REPLICAS --every 11 --for 5s",
+		"lose-ack --every 5 --for 5s", "in-doubt --every 7 --for 5s", "error=NOT_ENOUGH_REPLICAS --every 11 --for 5s",
 		"lose-ack --on commit --every 3 --for 5s", "lose-ack --on end-txn --every 3 --for 5s", "abort --count 1 --for 5s", "fence --count 1 --for 5s",
+		"outage --for 1s", // the last, because the load pauses during an action
 	} {
 		if err := w.ask(strings.Fields("fault add --all " + rule)...); err != nil {
 			return err
