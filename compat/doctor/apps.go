@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -78,7 +79,7 @@ func (a app) options() (opts []kgo.Opt) {
 		}
 		switch name {
 		case "bootstrap.servers":
-			add(kgo.SeedBrokers(value))
+			add(kgo.SeedBrokers(strings.Split(value, ",")...))
 		case "client.id":
 			add(kgo.ClientID(value))
 		case "group.id":
