@@ -98,7 +98,7 @@ const (
 // The acts with a group.
 const (
 	SeeksGroup Act = "seeks_group"
-	Rejoins    Act = "rejoins" // on the connection on which it has left
+	Rejoins    Act = "rejoins" // on the connection on which it has left, or has learnt that it is out
 )
 
 // The acts with a listener.

@@ -61,7 +61,7 @@ func (j *judge) departures(g group) {
 				})
 			}
 			judged[stem(c.ID)] = true
-		} else if g.died(i) {
+		} else if !judged[stem(c.ID)] && g.died(i) {
 			j.blame(e.InstanceID == "" && !isFramework(c), c, g.at(e.Heard), Finding{ // the others never say goodbye
 				Kind: "dead_consumer", Probably: true, Group: g.ID, Text: fmt.Sprintf("a consumer of the group %q has died", g.ID),
 				Evidence: fmt.Sprintf("The session of %v expired %s ago, after %s of silence in which nobody read its partitions.", c, span(-at), span(e.Time.Sub(e.Heard))),
@@ -87,6 +87,13 @@ func (j *judge) slowness(g group, e grouphistory.Event) (how string, sure bool) 
 		return o.Kind == grouphistory.Left && o.Cause != grouphistory.Fault && o.Reason == "" && o.ClientID == e.ClientID &&
 			!o.Joined.IsZero() && o.RebalanceTimeoutMs > 0 && o.Time.Sub(o.Joined) >= allowance(o.Client)
 	}
+	expired := func(o grouphistory.Event) bool {
+		return o.Cause == grouphistory.SessionExpired && o.ClientID == e.ClientID && !o.Joined.IsZero()
+	}
+	repeats := func(same func(grouphistory.Event) bool) bool { // a program that starts again has a new connection, so it does not rejoin
+		return slices.ContainsFunc(g.Events, func(o grouphistory.Event) bool { return same(o) && !o.Time.After(e.Joined) }) &&
+			j.also(Sign{Client: clientOf(e.Client), Name: g.ID}, Rejoins, func(s Sign) bool { return s.Last >= g.at(e.Joined)-time.Second })
+	}
 	switch {
 	case e.Kind == grouphistory.Left && IsPollTimeout(e.Reason):
 		return fmt.Sprintf("left with the reason %q, as it may take only %s between polls", e.Reason, span(allowance(e.Client))), true
@@ -94,12 +101,10 @@ func (j *judge) slowness(g group, e grouphistory.Event) (how string, sure bool) 
 		return "was removed, because it was alive but did not take part in a rebalance within " + span(allowance(e.Client)), false
 	case e.LateCommit && (e.Cause == grouphistory.SessionExpired || overstayed(e)):
 		return "dropped out of the group, and then still tried to commit", false
-	case overstayed(e):
-		times := len(slices.DeleteFunc(slices.Clone(g.Events), func(o grouphistory.Event) bool { return !overstayed(o) || o.Time.After(e.Time) }))
-		// A program that starts again has a new connection.
-		if times > 1 && j.also(Sign{Client: clientOf(e.Client), Name: g.ID}, Rejoins, func(s Sign) bool { return s.Last >= g.at(e.Joined)-time.Second }) {
-			return fmt.Sprintf("left again, %d times in all and without a restart; it may take only %s between polls", times, span(allowance(e.Client))), false
-		}
+	case overstayed(e) && repeats(overstayed):
+		return fmt.Sprintf("left once more, and it joins again without a restart; it may take only %s between polls", span(allowance(e.Client))), false
+	case expired(e) && repeats(expired): // kafkajs sends no heartbeats while it works
+		return fmt.Sprintf("was once more silent for %s and lost its session, although it keeps running", span(e.Time.Sub(e.Heard))), false
 	}
 	return "", false
 }

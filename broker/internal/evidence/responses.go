@@ -41,6 +41,10 @@ func (c *Conn) Answered(request kmsg.Request, response kmsg.Response, now time.T
 		c.offsets(out, now)
 	case *kmsg.JoinGroupResponse:
 		c.member(request.(*kmsg.JoinGroupRequest).Group, false, now)
+	case *kmsg.HeartbeatResponse:
+		if out.ErrorCode == kerr.UnknownMemberID.Code {
+			c.member("", true, now)
+		}
 	case *kmsg.LeaveGroupResponse:
 		c.member("", true, now)
 	case *kmsg.ConsumerGroupHeartbeatResponse:
