@@ -11,7 +11,7 @@ func (w *world) addFaults(string, []*node) error {
 	for _, rule := range []string{
 		"lose-ack --every 5 --for 5s", "in-doubt --every 7 --for 5s", "error=NOT_ENOUGH_REPLICAS --every 11 --for 5s",
 		"lose-ack --on commit --every 3 --for 5s", "lose-ack --on end-txn --every 3 --for 5s", "abort --count 1 --for 5s", "fence --count 1 --for 5s",
-		"outage --for 1s", // the last, because the load pauses during an action
+		"outage --for 2s",
 	} {
 		if err := w.ask(strings.Fields("fault add --all " + rule)...); err != nil {
 			return err
