@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -54,7 +55,9 @@ func clientIDMemory(ctx context.Context, _ load, b *broker) (list []measured, er
 	done := 0
 	for _, ids := range []int{manyClientIDs / 10, manyClientIDs / 2, manyClientIDs} {
 		for ; done < ids; done++ {
-			if err := visitAs(ctx, b.addr, fmt.Sprintf("client-%036d", done), produce); err != nil {
+			// Letters, because ids that differ only in numbers count as one program.
+			id := strings.Map(func(digit rune) rune { return digit - '0' + 'k' }, fmt.Sprintf("%040d", done))
+			if err := visitAs(ctx, b.addr, id, produce); err != nil {
 				return nil, err
 			}
 		}
