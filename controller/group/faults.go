@@ -97,18 +97,3 @@ func (g *group) evicted(memberID string) bool {
 	e := g.departure(memberID)
 	return e != nil && e.Cause == grouphistory.Fault
 }
-
-// RemoveMembers removes all members of a group of any kind. Clients that still run will join again.
-func (c *Coordinator) RemoveMembers(id string) error {
-	return c.withGroup(id, func(s *core, g *group) {
-		for _, member := range g.kind.MemberIDs() {
-			if !g.failed && g.past.stays[member] != nil {
-				s.apply(g, g.kind.remove(member, grouphistory.Admin, "", s.now))
-			}
-		}
-		if k, ok := kindOf[*classicKind](g); ok && !g.failed {
-			k.EndJoin(s.now)
-			s.apply(g, k.effects())
-		}
-	})
-}

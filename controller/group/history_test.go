@@ -267,9 +267,8 @@ func TestHistoryBeginsAndEnds(t *testing.T) {
 		if m := o.Members[0]; fmt.Sprint(m.Topics, m.Partitions) != "[t] map[t:[0 1]]" || m.Software != "library" || !m.Joined.IsZero() {
 			t.Errorf("the member is %+v", m)
 		}
-		await(t, a.c.Join(consumerJoin("g", "undecided", "", "t")))
-		wantError(t, "removal", a.c.RemoveMembers("g"), nil)
-		a.wantEvents("removed:admin $")
+		a.cl.advance(a.c, 2*time.Minute) // the session ends
+		waitIdle(t, a.c)
 		wantError(t, "deletion", await(t, a.c.Delete([]string{"g"}))["g"], nil)
 		_, err = a.c.History("g")
 		wantError(t, "history", err, kerr.GroupIDNotFound)

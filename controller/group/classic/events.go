@@ -92,10 +92,3 @@ func (g *Group) Rebalance(id, rule string, now time.Time) {
 	g.note(g.byID[id], grouphistory.Rebalance, grouphistory.Fault, rule)
 	g.prepareRebalance()
 }
-
-// EndJoin ends the join phase, if there is one, without waiting for clients that have only got their member id.
-func (g *Group) EndJoin(now time.Time) {
-	if g.now = now; g.state == PreparingRebalance {
-		g.completeJoin()
-	}
-}
