@@ -94,11 +94,13 @@ func runNode(ctx context.Context, in *call.Call, f *flags, cmd *command, args []
 
 		Faults: o.faults.on, FaultsOnLoopback: o.faults.onLoopback, Chaos: o.faults.chaos,
 	}
+	if o.temporary || c.Chaos != nil {
+		// The program that started the broker can be killed, or read only the greeting. The next line must not end the broker with a signal: a
+		// temporary one first deletes its directory.
+		signal.Ignore(syscall.SIGPIPE)
+	}
 	if o.temporary {
 		c = withoutDurability(c)
-		// If the program that started the broker was killed, nobody reads the log. The next message must not end the broker with a signal: first
-		// it deletes its directory.
-		signal.Ignore(syscall.SIGPIPE)
 		if stdin, ok := in.In.(*os.File); ok {
 			go endWithInput(stdin, stop)
 		}

@@ -98,7 +98,7 @@ func shareFetch(_ context.Context, d *Deps, r *Request) Reply {
 	if in.IsRenewAck {
 		wanted = nil
 	}
-	d.Shares.Fetch(&o.fetch, session, wanted)
+	d.Shares.Fetch(&o.fetch, session, r.faults.beforeShareFetch(&o.fetch, wanted))
 	// If the connection fails, perhaps it never calls `wait`. Records that this handler had already read for the response would then stay
 	// locked. So read records here only if all acknowledgements are already saved. Then the response with these records does not need `wait`.
 	if o.acks.saved() && o.fetch.Try() {
@@ -138,7 +138,7 @@ func (o *shareFetchOp) open(ctx context.Context, group, member string, asked []l
 		backoff.Sleep(ctx, o.fetch.Deadline.Sub(o.d.Now()))
 		return o.fail(err)
 	}
-	o.d.Shares.Fetch(&o.fetch, session, wanted)
+	o.d.Shares.Fetch(&o.fetch, session, o.r.faults.beforeShareFetch(&o.fetch, wanted))
 	return o.wait(ctx)
 }
 
@@ -167,6 +167,9 @@ func (o *shareFetchOp) finish() Reply {
 			o.fetch.Results[i].Slice.Release()
 		}
 		return Reply{Hangup: err} // the session ends with the connection, and releases the records
+	}
+	if o.r.faults != nil && failed == 0 {
+		o.r.faults.beforeShareRecords(o.d, &o.fetch)
 	}
 	o.r.bill.charge(quota.Fetch, float64(bytes))
 	leaders := &newLeaders{d: o.d, r: o.r}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/replica"
+	"blumfeld/broker/share/leader"
 	"blumfeld/controller/group"
 	"blumfeld/controller/txn"
 	"blumfeld/internal/backoff"
@@ -121,14 +122,55 @@ func (q *requestFaults) Take(f group.Fault, partitions map[string][]int32) (stri
 	return q.Event(fault.Kind(f), partitions)
 }
 
-// beforeAcknowledgement lets a rule end the locks of a member of a share group.
-func (q *requestFaults) beforeAcknowledgement(a *shareAcks, id replica.TopicID, partition int32) {
-	if t, ok := a.d.Partitions.Image().TopicByID(id); ok {
-		a.session.EndLocks(id, partition, a.batches, a.config, func() bool {
-			_, ok := q.Event(fault.Redeliver, map[string][]int32{t.Name: {partition}})
-			return ok
-		})
+// beforeShareFetch returns the partitions to read. It asks the rules before any record is locked: each lock uses up one of its few deliveries.
+func (q *requestFaults) beforeShareFetch(f *leader.Fetch, wanted []leader.Wanted) []leader.Wanted {
+	if q == nil || f.MaxRecords <= 0 || f.MaxBytes <= 0 {
+		return wanted
 	}
+	if f.Interrupt = q.Woken; !q.ForFetches {
+		return wanted
+	}
+	find, refused := f.Replica, make(map[leader.Wanted]error)
+	for _, w := range wanted {
+		if p, err := find(w); err == nil && p.CheckLeader(-1) == nil {
+			refused[w] = q.Refusal(fault.Fetch, p.Topic(), w.Partition)
+		}
+	}
+	if q.Hangup() != nil {
+		return nil
+	}
+	f.Replica = func(w leader.Wanted) (*replica.Partition, error) {
+		if err := refused[w]; err != nil {
+			return nil, err
+		}
+		return find(w)
+	}
+	return wanted
+}
+
+// beforeShareRecords is beforeRecords for a ShareFetch without errors.
+func (q *requestFaults) beforeShareRecords(d *Deps, f *leader.Fetch) {
+	for i, w := range f.Wanted {
+		if t, ok := d.Partitions.Image().TopicByID(w.Topic); ok && len(f.Results[i].Acquired) > 0 {
+			q.Served(fault.Fetch, t.Name, w.Partition)
+		}
+	}
+}
+
+// beforeAcknowledgement lets a rule end the locks of a member of a share group. An error is an outage.
+func (q *requestFaults) beforeAcknowledgement(a *shareAcks, id replica.TopicID, partition int32) error {
+	t, ok := a.d.Partitions.Image().TopicByID(id)
+	if !ok {
+		return nil
+	}
+	if err := q.Outage(t.Name, partition); err != nil {
+		return err
+	}
+	a.session.EndLocks(id, partition, a.batches, a.config, func() bool {
+		_, ok := q.Event(fault.Redeliver, map[string][]int32{t.Name: {partition}})
+		return ok
+	})
+	return nil
 }
 
 // beforeEnd applies the rules for the end of an open transaction. The retry of an end that is decided meets none: an error would deny a commit

@@ -13,15 +13,20 @@ import (
 // handleWithFaults gives the request of an application its rules, which the handler asks (fault_moments.go). Then it does what they want for
 // the whole connection.
 func (a *Account) handleWithFaults(ctx context.Context, api *API, d *Deps, r *Request) Reply {
-	if !d.Faults.Armed() && r.Key != kmsg.Fetch.Int16() && len(a.unbegun) == 0 || spared(d, r) { // a fetch can wait until there is a rule
+	if a.cut != nil { // the connection still waits for earlier answers, but no request may overtake one that was dropped
+		return Reply{Hangup: a.cut, Fault: a.cut.Error()}
+	}
+	fetches := r.Key == kmsg.Fetch.Int16() || r.Key == kmsg.ShareFetch.Int16() // so it can wait until there is a rule
+	if !d.Faults.Armed() && !fetches && len(a.unbegun) == 0 || spared(d, r) {
 		return a.handle(ctx, api, d, r)
 	}
 	rules, err := d.Faults.Begin(senderOf(r))
-	if err != nil {
+	if a.cut = err; err != nil {
 		return Reply{Hangup: err, Fault: err.Error()}
 	}
 	r.faults = &requestFaults{rules, a}
 	reply := a.handle(ctx, api, d, r)
+	a.cut = rules.Hangup()
 	finish := func(ctx context.Context) Reply {
 		done := reply
 		if done.Wait != nil {

@@ -32,6 +32,7 @@ type Account struct {
 	fetchTurn time.Time // the end of the pause after a refused fetch, or zero
 
 	unbegun map[firstBatch]error // those that a fault rule has refused; only handlers use it
+	cut     error                // the fault rule that ends the connection, or nil; likewise
 }
 
 // Paused reports whether the connection must call TakePause before its next request.

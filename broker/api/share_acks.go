@@ -78,11 +78,11 @@ func (a *shareAcks) apply(topic replica.TopicID, partition int32) {
 	if r.err = a.check(); r.err == nil {
 		_, r.err = shareReplica(a.d, a.r, topic, partition)
 	}
+	if r.err == nil && a.r.faults != nil {
+		r.err = a.r.faults.beforeAcknowledgement(a, topic, partition)
+	}
 	if r.silent = r.err != nil; !r.silent {
 		a.acknowledges = true
-		if a.r.faults != nil {
-			a.r.faults.beforeAcknowledgement(a, topic, partition)
-		}
 		r.save, r.err = a.session.Acknowledge(topic, partition, a.batches, a.config)
 	}
 	a.results = append(a.results, r)

@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"fmt"
 	"hash/crc32"
 	"io"
 	"math/rand/v2"
@@ -22,7 +21,6 @@ const (
 // plays a shuffled deck of faults. The pause before a fault begins only with a success, so even a slow application makes progress.
 type chaos struct {
 	seed   uint64
-	out    io.Writer
 	lanes  map[laneKey]*lane
 	opened map[fault.On]uint64
 }
@@ -38,15 +36,22 @@ type lane struct {
 	due    time.Time // zero until the next success
 }
 
-// StartChaos must be called at most once. Each fault becomes a line in `out`.
-func (s *Set) StartChaos(seed uint64, out io.Writer) {
+// StartChaos begins the faults of a seed, until `stop` is called. Each becomes a line in `out`, which must be the same in each call.
+func (s *Set) StartChaos(seed uint64, out io.Writer) (stop func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.chaos = &chaos{seed: seed, out: out, lanes: make(map[laneKey]*lane), opened: make(map[fault.On]uint64)}
+	if s.printer == nil {
+		s.printer = &printer{out: out}
+	}
+	s.chaos = &chaos{seed: seed, lanes: make(map[laneKey]*lane), opened: make(map[fault.On]uint64)}
 	s.armed.Store(true)
+	return func() {
+		s.mu.Lock()
+		s.chaos = nil
+		s.mu.Unlock()
+		s.printer.flush()
+	}
 }
-
-func (c *chaos) print(r fault.Rule) { fmt.Fprintf(c.out, "chaos: blumfeld fault add %s\n", r) }
 
 // shuffle makes a new deck. It has no fence and no abort, after which an application may end: Kafka Streams does so after an abort.
 func (l *lane) shuffle(on fault.On) {
@@ -106,7 +111,7 @@ func (c *chaos) choose(r fault.Rule, now time.Time) (fault.Rule, bool) {
 func repeatable(r fault.Rule) fault.Rule {
 	was := r.Sender
 	switch {
-	case was.Group != "" && fault.Printable(was.Group):
+	case r.On != fault.Fetch && was.Group != "" && fault.Printable(was.Group):
 		r.Sender, r.Topic, r.Partition = fault.Sender{Group: was.Group}, "", -1
 	case r.On == fault.EndTxn && fault.Printable(was.TransactionalID):
 		r.Sender, r.Topic, r.Partition = fault.Sender{TransactionalID: was.TransactionalID}, "", -1

@@ -44,7 +44,12 @@ func (s *Set) Begin(sender fault.Sender) (*Request, error) {
 	s.mu.Lock()
 	q := &Request{set: s, sender: sender, Woken: s.forFetches, ForFetches: slices.ContainsFunc(s.current(), (*rule).hitsFetches)}
 	s.mu.Unlock()
-	return q, q.take(fault.Outage, "", "", -1).causes(nil)
+	return q, q.Outage("", -1)
+}
+
+// Outage is Refusal for a request that no --on names.
+func (q *Request) Outage(topic string, partition int32) error {
+	return q.take(fault.Outage, "", topic, partition).causes(nil)
 }
 
 func (r *rule) causes(code error) error {
@@ -56,8 +61,8 @@ func (r *rule) causes(code error) error {
 
 // Refusal is asked before a partition is served. After an error it must not be.
 func (q *Request) Refusal(on fault.On, topic string, partition int32) error {
-	if r := q.take(fault.Outage, "", topic, partition); r != nil {
-		return r.causes(nil)
+	if err := q.Outage(topic, partition); err != nil {
+		return err
 	}
 	if r := q.take(fault.Error, on, topic, partition); r != nil {
 		return r.causes(r.Error)
@@ -98,7 +103,7 @@ func (q *Request) take(kind fault.Kind, on fault.On, topic string, partition int
 	switch {
 	case times == 0:
 	case r.id == 0:
-		s.chaos.print(r.Rule)
+		s.printer.print("chaos: blumfeld fault add " + r.String() + "\n")
 	case times <= 10 || bits.OnesCount(uint(times)) == 1: // a client can retry thousands of times a second
 		s.logger.Warn("a fault applies", "rule", r.name, "times", times, "client", q.sender.Client[:min(len(q.sender.Client), 200)])
 	}
@@ -147,14 +152,21 @@ func (q *Request) Delayed() bool {
 	return slices.ContainsFunc(q.applied(), func(h hit) bool { return h.Kind == fault.Delay })
 }
 
-// Finish waits until the answer is due. It returns the names of the rules that have applied, and an error if the connection must end instead.
+// Hangup returns an error if the connection must end instead of the answer.
+func (q *Request) Hangup() error {
+	for _, h := range q.applied() {
+		if h.Kind == fault.LoseAck || h.Kind == fault.Outage {
+			return h.causes(nil)
+		}
+	}
+	return nil
+}
+
+// Finish waits until the answer is due. It returns the names of the rules that have applied, and Hangup.
 func (q *Request) Finish(ctx context.Context) (rules string, hangup error) {
 	var names []string
 	for _, h := range q.applied() {
-		switch names = append(names, h.name); h.Kind {
-		case fault.LoseAck, fault.Outage:
-			hangup = h.causes(nil)
-		case fault.Delay:
+		if names = append(names, h.name); h.Kind == fault.Delay {
 			select {
 			case <-time.After(time.Until(h.at.Add(h.Delay))):
 			case <-h.cleared:
@@ -162,5 +174,5 @@ func (q *Request) Finish(ctx context.Context) (rules string, hangup error) {
 			}
 		}
 	}
-	return strings.Join(names, ", "), hangup
+	return strings.Join(names, ", "), q.Hangup()
 }

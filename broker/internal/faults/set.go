@@ -29,6 +29,7 @@ type Set struct {
 	kept, active []*rule    // by id
 	lastID       int
 	chaos        *chaos
+	printer      *printer      // set once, before the first chaos
 	forFetches   chan struct{} // closed by the next new rule that can hit a fetch
 }
 

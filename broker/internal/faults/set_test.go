@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"io"
 	"log/slog"
 	"strings"
 	"testing"
@@ -85,7 +86,7 @@ func TestChaosRepeatsItsSeed(t *testing.T) {
 		var out strings.Builder
 		synctest.Test(t, func(*testing.T) {
 			s := newSet()
-			s.StartChaos(seed, &out)
+			defer s.StartChaos(seed, &out)()
 			for range 300 {
 				if q, _ := s.Begin(fault.Sender{Client: client}); q.Refusal(fault.Produce, "t", 0) == nil {
 					q.Served(fault.Produce, "t", 0)
@@ -98,6 +99,29 @@ func TestChaosRepeatsItsSeed(t *testing.T) {
 	if first := play(1, ""); strings.Count(first, "\n") < 10 || first != play(1, "not\nprintable") || first == play(2, "") {
 		t.Errorf("seed 1 gives\n%s", first)
 	}
+}
+
+func TestChaosOutlastsAnUnreadOutput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, w := io.Pipe()
+		s := newSet()
+		stop := s.StartChaos(1, w)
+		for range 6000 {
+			q, _ := s.Begin(fault.Sender{Client: strings.Repeat("c", 500), Group: "jobs"}) // a ShareFetch
+			q.Served(fault.Fetch, "t", 0)
+			wait.Pass(3 * time.Second)
+		}
+		stop()
+		time.AfterFunc(time.Second, func() { w.Close() })
+		out, _ := io.ReadAll(r)
+		if len(out) > maxUnprinted+2000 || !strings.HasSuffix(string(out), "nobody read this output.\n") {
+			t.Errorf("%d bytes, which end with %s", len(out), out[max(0, len(out)-100):])
+		}
+		first, _, _ := strings.Cut(string(out), "\n")
+		if _, err := fault.Parse(strings.TrimPrefix(first, "chaos: blumfeld fault add ")); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // A consumer that needs minutes for a batch finishes one between two faults.

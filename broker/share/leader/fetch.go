@@ -11,8 +11,9 @@ import (
 // Fetch gives a member records of several partitions. It waits for records if there are none.
 type Fetch struct {
 	Read
-	MinBytes int
-	Deadline time.Time // the end of the wait
+	MinBytes  int
+	Deadline  time.Time       // the end of the wait
+	Interrupt <-chan struct{} // ends the wait earlier; can be nil
 	// Replica returns the replica of a partition, or an error if this broker does not have it.
 	Replica func(Wanted) (*replica.Partition, error)
 
@@ -175,6 +176,7 @@ func (f *Fetch) Wait(ctx context.Context) {
 			continue
 		case <-timer.C:
 			f.Try()
+		case <-f.Interrupt:
 		case <-ctx.Done():
 		}
 		return

@@ -254,6 +254,55 @@ func TestFaultsOfShareGroups(t *testing.T) {
 	})
 }
 
+func TestFaultsOfShareFetches(t *testing.T) {
+	eachFaulty(t, nil, func(t *testing.T, c faulty) {
+		c.AlterConfig(c.Admin, kmsg.ConfigResourceTypeGroupConfig, "jobs", "share.auto.offset.reset", "earliest")
+		writer, member := c.producer(), c.Client(kgo.ShareGroup("jobs"), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(4*time.Second))
+		next := func() {
+			c.Produce(writer, topic, "a")
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			var got []*kgo.Record
+			for len(got) == 0 && ctx.Err() == nil {
+				got = member.PollFetches(ctx).Records()
+			}
+			if len(got) != 1 || got[0].DeliveryCount() != 1 {
+				t.Fatalf("%d records, want one in its first delivery", len(got))
+			}
+			got[0].Ack(kgo.AckAccept)
+			c.Check(member.FlushAcks(ctx))
+		}
+		next()
+		// The records are in partition 0, and must not lose deliveries to the outage of its neighbour.
+		for _, rule := range []string{"delay=5s --on fetch", "error=KAFKA_STORAGE_ERROR --on fetch --partition 0 --for 5s", "outage --partition 1 --for 5s"} {
+			wait.Pass(time.Second) // a request waits
+			c.takes(5*time.Second, 20*time.Second, func() { c.fault("add --topic replicated "+rule, 0); next() })
+		}
+	})
+}
+
+// The connection ends only after the answer to the first write. If the third one overtook the second, a new producer could never repeat that.
+func TestNoWriteOvertakesAnOutage(t *testing.T) {
+	eachFaulty(t, nil, func(t *testing.T, c faulty) {
+		for i, whom := range []string{"--client hasty", "--topic replicated"} {
+			c.fault("add delay=1s --client hasty", 0)
+			c.fault("add outage --for 1m --skip 1 --count 1 "+whom, 0)
+			conn, err := c.Dial(t.Context(), "tcp", c.Addrs()[0])
+			c.Check(err)
+			write := rawclient.Produce(topic, 0, -1, rawclient.Batch(1, 10))
+			write.Version = 9
+			_, err = conn.Write(slices.Repeat(kmsg.NewRequestFormatter(kmsg.FormatterClientID("hasty")).AppendRequest(nil, write, 1), 3))
+			c.Check(err)
+			wait.Pass(2 * time.Second)
+			conn.Close()
+			c.fault("clear", 0)
+			if r, err := c.producer().ProduceSync(t.Context(), new(kgo.Record)).First(); err != nil || r.Offset != int64(2*i+1) {
+				t.Errorf("%s: the next record has the offset %d: %v", whom, r.Offset, err)
+			}
+		}
+	})
+}
+
 // A pretended fence would block the reader, and an abort in Produce can fail the next transaction.
 func TestFaultsOfTransactions(t *testing.T) {
 	eachFaulty(t, nil, func(t *testing.T, c faulty) {
