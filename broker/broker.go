@@ -15,6 +15,7 @@ import (
 	"blumfeld/broker/cluster"
 	"blumfeld/broker/config"
 	"blumfeld/broker/internal/hint"
+	"blumfeld/broker/internal/reset"
 	"blumfeld/broker/logdirs"
 	"blumfeld/broker/network"
 	"blumfeld/broker/settings"
@@ -122,7 +123,7 @@ func runOnce(ctx context.Context, c Config) error {
 	begun, c := c.Now(), c.complete()
 	p, err := c.paused()
 	if p == nil && err == nil {
-		err = c.runNode(ctx, begun)
+		err = c.runSeries(ctx, begun)
 		p, _ = errors.AsType[*pause](err)
 	}
 	if p == nil {
@@ -131,17 +132,21 @@ func runOnce(ctx context.Context, c Config) error {
 	return c.servePause(ctx, p)
 }
 
-func (c Config) runNode(ctx context.Context, begun time.Time) error {
+func (c Config) runNode(ctx context.Context, n *node, begun time.Time) error {
 	running, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	n := &node{Config: c, fail: fail}
+	n.fail = fail
 	defer n.close()
 	started, err := n.start(running)
 	if err == nil {
 		started.Duration = c.Now().Sub(begun)
 		n.announce(started)
 		n.startChaos()
+		n.series.Answer(nil)
 		<-running.Done()
+	}
+	if context.Cause(running) == reset.ErrAgain {
+		n.handOver()
 	}
 	if p, ok := errors.AsType[*pause](context.Cause(running)); ok {
 		n.parts.push(func() { c.storePause(p) }) // first no more requests arrive

@@ -68,7 +68,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	n.keepHouse(p.set)
 	n.parts.push(c.StopTxns)
 
-	topics := &startTopics{list: n.Topics, alone: n.cluster.Alone(), controller: n.controller, set: p.set, logger: n.Logger}
+	topics := &startTopics{list: n.Topics, earlier: n.beforeReset, alone: n.cluster.Alone(), controller: n.controller, set: p.set, logger: n.Logger}
 	if ids := n.controller.Image().AwaitedBrokers(); len(ids) > 0 {
 		n.Logger.Warn("the metadata was rebuilt, and all partitions wait for the logs of other brokers", "brokers", ids,
 			"remedy", "start them, or give one up with `blumfeld cluster unregister ID`")

@@ -15,6 +15,9 @@ import (
 func (n *node) allowFaults() *faults.Set {
 	open := slices.ContainsFunc(n.listeners, func(l *server.Listener) bool { return !l.Loopback() })
 	if n.Faults || n.Chaos != nil || n.FaultsOnLoopback && !open {
+		if n.faults != nil { // after a reset
+			return n.faults
+		}
 		n.faults = faults.New(n.Logger)
 		if open && n.Values.Policy() == nil {
 			n.Logger.Warn("faults are on, and there is no authorizer: each client that can connect can make this broker fail")
@@ -34,6 +37,7 @@ func (n *node) startChaos() {
 func (n *node) controls() map[string]http.Handler {
 	return map[string]http.Handler{
 		"faults": faults.Routes{Set: n.faults, Node: settings.NodeID(n.Values), Others: n.otherBrokersFor},
+		"reset":  http.HandlerFunc(n.serveReset),
 	}
 }
 

@@ -15,11 +15,13 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/broker/replica"
 	"blumfeld/controller"
+	"blumfeld/controller/metadata"
 )
 
 // startTopics creates the topics of Config.Topics. It does not change topics that exist already.
 type startTopics struct {
 	list       []config.NewTopic
+	earlier    *metadata.Image // from before a reset, or nil
 	alone      bool
 	controller *controller.Controller
 	set        *replica.Set
@@ -110,6 +112,9 @@ func (s *startTopics) request(ctx context.Context, validateOnly bool) (revision 
 	topics := make([]controller.NewTopic, len(s.list))
 	for i, t := range s.list {
 		topics[i] = controller.NewTopic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: t.ReplicationFactor, Configs: t.Configs}
+		if s.earlier != nil {
+			topics[i].Succeeds, _ = s.earlier.Topic(t.Name)
+		}
 	}
 	results, revision := s.controller.CreateTopics(ctx, topics, validateOnly)
 	for _, r := range results {

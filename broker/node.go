@@ -16,6 +16,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/broker/door"
 	"blumfeld/broker/internal/faults"
+	"blumfeld/broker/internal/reset"
 	"blumfeld/broker/internal/selfcheck"
 	"blumfeld/broker/join"
 	"blumfeld/broker/logdirs"
@@ -61,6 +62,10 @@ type node struct {
 	following    atomic.Pointer[controller.Controller] // `controller`, for goroutines that begin before it exists
 	noVote       atomic.Bool                           // see VoterOptions.NoVote
 	serving      atomic.Pointer[server.Server]
+
+	series      *reset.Series
+	beforeReset *metadata.Image // nil for the first node of the series
+	wipeErr     error
 
 	schemaBatches     repair.Schemas // nil if the node is only a controller
 	controllerMetrics metrics.Late   // if the node is only a controller
@@ -145,7 +150,7 @@ func (n *node) listen(ctx context.Context) (err error) {
 	}
 	n.front.push(n.closeListeners)
 	for _, configured := range n.configured.Bound {
-		l, err := server.Bind(n.Network, configured)
+		l, err := n.series.Bind(n.Network, configured)
 		if err != nil {
 			return err
 		}
@@ -218,6 +223,7 @@ func (n *node) openFiles(ctx context.Context) (err error) {
 	}
 	n.parts.push(n.closing(n.store))
 	n.parts.push(closeDirs) // the logs must not wait for the store, which can wait for other voters
+	n.parts.push(n.wipeIfDue)
 	if err := n.dirs.CheckMetadata(ctx, n.store); err != nil {
 		return err
 	}
@@ -234,7 +240,14 @@ func (n *node) openFiles(ctx context.Context) (err error) {
 	}
 	n.following.Store(n.controller)
 	n.parts.push(n.controller.Close)
-	return n.dirs.CheckClusterID(n.controller.Image().ClusterID(), false)
+	if err := n.dirs.CheckClusterID(n.controller.Image().ClusterID(), false); err != nil {
+		return err
+	}
+	if err = n.series.Opened(ctx); err == reset.ErrAgain {
+		n.Logger.Warn("completing a reset that was interrupted")
+		n.fail(err)
+	}
+	return err
 }
 
 // knownClusterID is what a voter tells new voters, which join only their own cluster. The log directories do not always have the id: a node

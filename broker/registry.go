@@ -18,7 +18,7 @@ func (n *node) bindRegistry() error {
 	if !ok {
 		return err
 	}
-	if n.registryPort, err = server.Bind(n.Network, l); err != nil {
+	if n.registryPort, err = n.series.Bind(n.Network, l); err != nil {
 		return fmt.Errorf("%s: %w", config.SchemaRegistryPort.Name(), err)
 	}
 	return nil

@@ -87,7 +87,7 @@ func clusterCommands(c *call.Call) []*cobra.Command {
 	// cluster:
 	commands = append(commands, cluster.Command(c), checkup.Command(c))
 
-	commands = append(commands, faults.Command(c))
+	commands = append(commands, faults.Command(c), faults.ResetCommand(c))
 
 	return append(commands, access.Commands(c)...)
 }

@@ -28,6 +28,9 @@ type NewTopic struct {
 	Internal bool
 	// FactorIsDefault is true if ReplicationFactor comes from the properties, as for an internal topic. Then it can grow with a joined cluster.
 	FactorIsDefault bool
+	// Succeeds is a deleted topic of which no log is left anywhere, or nil. The new topic gets its id and a higher leader epoch. So clients
+	// see a truncation, which they survive, and not another topic.
+	Succeeds *metadata.Topic
 }
 
 // ReplicaAssignment has the replicas of one partition. The first replica is the preferred leader.
@@ -122,8 +125,14 @@ func (c *Controller) planTopic(img *metadata.Image, t NewTopic) (*metadata.Topic
 		Configs:    t.Configs,
 		Internal:   t.Internal || metadata.IsInternalTopic(t.Name),
 	}
+	if t.Succeeds != nil {
+		topic.ID = t.Succeeds.ID
+	}
 	for i, replicas := range assignments {
 		topic.Partitions[i] = newPartition(img, replicas)
+		if t.Succeeds != nil && i < len(t.Succeeds.Partitions) {
+			topic.Partitions[i].LeaderEpoch = t.Succeeds.Partitions[i].LeaderEpoch + 1
+		}
 	}
 	if c.getsDefault(t) && img.Format() >= metadata.Format4 {
 		if topic.Factor = metadata.FactorDefault; c.Grows(img, topic) && Grown(topic) {

@@ -97,6 +97,8 @@ type conn struct {
 	requests   atomic.Int64 // requests that have arrived
 	consumed   atomic.Int64 // bytes of records that a consumer has read
 	visits     atomic.Bool  // an HTTP request on this connection has got access to the console
+	answered   atomic.Bool  // the last HTTP request has its response
+	detached   atomic.Bool  // see Detach
 	stopping   atomic.Bool  // the reader takes no further requests
 
 	usesRecords atomic.Bool // a producer or a consumer has got a response
@@ -179,10 +181,10 @@ func (c *conn) serve(ctx, waits context.Context) {
 	c.out.drop()
 	c.endResponse()
 	c.in.drop()
-	if secured, ok := c.stream.(*door.TLSConn); ok {
+	if secured, ok := c.stream.(*door.TLSConn); ok && !c.detached.Load() {
 		secured.CloseWrite()
 	}
-	c.nc.Close()
+	c.closeSocket()
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, errStopping) && !isDisconnect(err) {
 		c.logger.Warn("connection closed", "listener", c.listener, "err", err)
 	}
@@ -543,7 +545,7 @@ func (c *conn) stop() {
 // close ends the connection immediately, without waiting for requests. Any goroutine may call close.
 func (c *conn) close() {
 	c.stopWaits()
-	c.nc.Close()
+	c.closeSocket()
 }
 
 // release releases the records of a response that will not be written.

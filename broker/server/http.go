@@ -173,11 +173,7 @@ func newHTTPServer(h http.Handler, container bool, descriptors int, logger *slog
 				context.AfterFunc(c.waits, cancel)
 				return ctx
 			},
-			ConnState: func(nc net.Conn, state http.ConnState) {
-				if state == http.StateClosed { // the goroutine of the connection has finished its last request
-					close(nc.(*httpConn).ended)
-				}
-			},
+			ConnState: noteHTTPState,
 		},
 	}
 }
@@ -186,13 +182,13 @@ func newHTTPServer(h http.Handler, container bool, descriptors int, logger *slog
 // connection, even during a request.
 func (c *conn) serveHTTP(waits context.Context) {
 	h := c.s.http
-	defer context.AfterFunc(waits, func() { c.nc.Close() })()
+	defer context.AfterFunc(waits, c.closeSocket)()
 	pool, begin := h.place(c)
 	leavePool := sync.OnceFunc(func() { pool.remove(c) })
 	defer leavePool()
 	c.busy.Add(1) // so that the broker does not close it as idle: the HTTP server has its own limit for idle connections
 	defer c.busy.Add(-1)
-	nc := &httpConn{Conn: &replayConn{c.stream, begin}, waits: waits, listener: c.listener, loopback: c.loopback, proved: c.proved(), ended: make(chan struct{})}
+	nc := &httpConn{Conn: &replayConn{c.stream, begin}, owner: c, waits: waits, listener: c.listener, loopback: c.loopback, proved: c.proved(), ended: make(chan struct{})}
 	nc.proved.UsesRegistry, nc.proved.OnlyRegistry = leavePool, c.onlyRegistry()
 	c.in.drop()
 	h.begin.Do(func() { c.s.working.Go(func() { h.Serve(h.conns) }) })
@@ -216,6 +212,7 @@ func (c *conn) proved() web.Connection {
 // httpConn is a connection that the HTTP server has got.
 type httpConn struct {
 	net.Conn
+	owner    *conn
 	waits    context.Context // ends when the connection ends, or earlier, when the broker stops
 	listener string
 	loopback bool // see conn

@@ -10,6 +10,7 @@
 // The broker has a port and a directory of its own, so parallel tests do not disturb each
 // other. The broker ends with the test. If the test fails, its output contains the log of the broker.
 //
+// [Broker.Fault] makes the broker fail, and [Broker.Reset] empties one that tests share.
 // [Broker.Inject] adds faults: error codes, late responses and closed connections. [Secure], [User] and [Allow] add TLS, logins and ACLs.
 //
 // The package owns the life of a broker in a test. It does not know how a broker works: it configures the package broker,

@@ -1,11 +1,13 @@
 package kafkatest
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
 	"net"
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -23,6 +25,7 @@ type Broker struct {
 	t      testing.TB
 	node   kmsg.MetadataResponseBroker // the broker, as clients see it
 	faults faults
+	rules  sync.Map // has each *Rule that has not ended
 
 	site      *secure.Site      // nil unless the broker is Secure
 	passwords map[string]string // by user
@@ -76,6 +79,8 @@ func Start(t testing.TB, options ...Option) *Broker {
 		Now:      time.Now,
 		FS:       vfs.NoSync{},
 		APIs:     b.wrap,
+
+		FaultsOnLoopback: true,
 	}
 	if s.secure {
 		if b.site, err = secure.Open(s.properties, c.FS, logger); err != nil {
@@ -101,7 +106,7 @@ func Start(t testing.TB, options ...Option) *Broker {
 		number, _ := strconv.Atoi(port)
 		b.node = kmsg.MetadataResponseBroker{NodeID: started.NodeID, Host: host, Port: int32(number)}
 		if s.secure {
-			if err := b.admit(ctx, s.passwords, s.acls); err != nil {
+			if err := cmp.Or(b.admit(ctx, s.passwords, s.acls), b.keepUsers()); err != nil {
 				t.Fatalf("kafkatest: %v", err)
 			}
 		}

@@ -1,0 +1,96 @@
+// Package reset owns the return of a single node to its state after the start, and the proof that its data is disposable. It must not know
+// what a topic, a group or a schema is.
+//
+// A reset stops the node, deletes all logs and nearly all keys of the metadata store, and starts a new node in the same process. So it
+// forgets no kind of state, not even a future one. Only the sockets, the open store and the locks pass from one node to the next.
+package reset
+
+import (
+	"errors"
+	"io"
+	"sync"
+
+	"blumfeld/broker/config"
+)
+
+// ErrAgain ends a node so that another one takes its place.
+var ErrAgain = errors.New("the broker is being reset")
+
+// The reasons of a refusal.
+var (
+	errCluster = errors.New("only a single broker can be reset, and this one belongs to a cluster")
+	errKept    = errors.New("this data may be worth keeping: it was imported or restored, or has run without --faults, in a cluster or in other " +
+		"directories; start the broker with --temporary, or with --faults on a new directory")
+)
+
+// Series has what outlives a node. Only the goroutine that starts and stops the nodes may call its methods, except Ask and KeepUsers.
+type Series struct {
+	enabled bool
+	sockets map[config.Listener]*bound
+	store   *markedStore // nil unless the data is disposable
+
+	mu      sync.Mutex
+	refusal error
+	due     bool              // the present node ends with a reset
+	asked   []func(error)     // wait for the next deletion
+	owed    []func(error)     // wait for the start after it
+	access  map[string][]byte // the users and ACLs of the start, by key
+	locks   map[string]io.Closer
+}
+
+// New returns a Series before its first node. Unless it is enabled, it only completes an interrupted reset. The caller must call Close.
+func New(enabled bool) *Series {
+	return &Series{enabled: enabled, refusal: errCluster, sockets: make(map[config.Listener]*bound), locks: make(map[string]io.Closer)}
+}
+
+// Ask orders a reset, or returns the reason against it. The caller must then end the node with ErrAgain. `hold` must not block, and returns
+// the function that gets the result. Requests to the same node share one reset.
+func (s *Series) Ask(hold func() (answer func(error))) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.refusal == nil {
+		s.due, s.asked = true, append(s.asked, hold())
+	}
+	return s.refusal
+}
+
+// Due reports whether the present node ends with a reset.
+func (s *Series) Due() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.due
+}
+
+// Next must be called between two nodes.
+func (s *Series) Next() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.due, s.asked, s.owed = false, nil, append(s.owed, s.asked...)
+}
+
+// Answer gives the result to those who have asked earlier nodes.
+func (s *Series) Answer(err error) {
+	s.mu.Lock()
+	owed := s.owed
+	s.owed = nil
+	s.mu.Unlock()
+	for _, answer := range owed {
+		answer(err)
+	}
+}
+
+// Close releases what the last node has left. `reason` tells those who still wait why no node follows.
+func (s *Series) Close(reason error) (err error) {
+	s.Next()
+	s.Answer(reason)
+	for _, b := range s.sockets {
+		b.close()
+	}
+	if s.store != nil {
+		err = s.store.Close()
+	}
+	for _, lock := range s.locks {
+		err = errors.Join(err, lock.Close())
+	}
+	return err
+}

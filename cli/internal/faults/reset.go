@@ -1,0 +1,43 @@
+package faults
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"blumfeld/cli/call"
+)
+
+// ResetCommand returns the command `reset`.
+func ResetCommand(c *call.Call) *cobra.Command {
+	post := func(path, done string) func(*cobra.Command, []string) error {
+		return c.Run(func(ctx context.Context, _ []string) error {
+			seeds, err := c.Seeds()
+			if err != nil {
+				return err
+			}
+			if len(seeds) != 1 {
+				return call.Errorf(call.Usage, "only a single broker can be reset, but there are %d addresses", len(seeds))
+			}
+			var result struct{}
+			if err := ask(ctx, c, seeds[0], http.MethodPost, path, nil, &result); err != nil {
+				return err
+			}
+			return c.Print(result, func() error {
+				c.Printf(done, seeds[0])
+				return nil
+			})
+		})
+	}
+	cmd := &cobra.Command{
+		Use: "reset", Short: "Delete all data of a broker for tests", Args: cobra.NoArgs, Example: "  blumfeld reset",
+		Long: "Return a broker to its state after the start. It must be --temporary, or a single one whose directory has never run without --faults.",
+		RunE: post("/reset", "The broker at %s is as after its start.\n"),
+	}
+	cmd.AddCommand(&cobra.Command{
+		Use: "keep-users", Short: "Let later resets return to the present users and ACLs", Args: cobra.NoArgs, Example: "  blumfeld reset keep-users",
+		RunE: post("/reset/keep-users", "Until the broker at %s stops, each reset returns to its present users and ACLs.\n"),
+	})
+	return cmd
+}

@@ -1,0 +1,39 @@
+package logstore
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// DeleteAll deletes each log that the directory knows, and the list of SetListed. Strays and foreign folders stay. Nobody may use a log
+// meanwhile. The next OpenDir removes the files.
+func (d *Dir) DeleteAll() error {
+	if err := cmp.Or(d.usable(), d.removeCleanShutdownFile()); err != nil {
+		return err
+	}
+	for _, l := range d.openLogs(true) {
+		if err := d.retireLog(l, d.suffixedFolder(l.tp, deleteFolderSuffix)); err != nil {
+			return err
+		}
+	}
+	for _, f := range d.Futures() {
+		if err := d.RemoveFuture(f); err != nil {
+			return err
+		}
+	}
+	d.mu.Lock()
+	known := slices.Collect(maps.Keys(d.catalog.slots))
+	d.mu.Unlock()
+	for _, tp := range known {
+		if _, err := d.renameIfExists(d.file(tp.name()), d.file(d.suffixedFolder(tp, deleteFolderSuffix))); err != nil {
+			return err
+		}
+		d.dropLog(tp)
+	}
+	d.namesChanged()
+	if err := d.syncNames(); err != nil {
+		return err
+	}
+	return d.SetListed(nil, true)
+}
