@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -177,7 +178,8 @@ func TestCrashDuringReset(t *testing.T) {
 			r := startWith(t, nil, crash, withFaults, func(c *Config) { c.Faults = i%2 == 0 })
 			log := r.logs.String()
 			completed += strings.Count(log, "completing a reset")
-			if n := r.topicCount(); n != 1 && n != 3 || strings.Contains(log, "level=ERROR") || strings.Contains(log, "stray") {
+			// As after any creation of a topic, a new folder of "orders" can lack its topic id, and is then set aside.
+			if n := r.topicCount(); n != 1 && n != 3 || regexp.MustCompile(`level=ERROR|stray.*topic=(other|_schemas)`).MatchString(log) {
 				t.Fatalf("crash %d leaves %d topics:\n%s", i, n, log)
 			}
 			r.wantPost("/reset", "", []int{http.StatusOK, http.StatusForbidden}[i%2])

@@ -21,7 +21,7 @@ var allowed = map[string][]string{
 	"":                         {"cli"},
 	"cli":                      {"cli/internal/checkup", "broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/internal/clientfile", "cli/internal/faults", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/units", "internal/version", "logstore/vfs", "security/jaas"}, // cli opens the store for the broker. A temporary broker never syncs its files
 	"cli/container":            {"broker/config", "broker/kafkadir", "security/certs", "security/jaas", "security/sasl"},                                                                                                                                                                                                                                                                                                                                                                 // kafkadir reads the node id of existing data
-	"broker":                   {"broker/internal/faults", "broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/mend", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota"},
+	"broker":                   {"broker/internal/reset", "internal/fault", "broker/internal/faults", "broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/mend", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota"},
 	"compat/security":          {"compat/broker", "compat/kafka", "compat/report", "integration/process"},
 	"cli/secure":               {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "internal/atomicfile", "logstore/vfs", "security/certs", "security/jaas", "security/sasl"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
 	"cli/access":               {"admin", "cli/call", "cli/internal/clientfile", "cli/terminal", "internal/units", "security/acl"},
@@ -214,7 +214,7 @@ var allowed = map[string][]string{
 	// kafkatest runs a broker inside the tests of Blumfeld's users. So it configures the package broker, like cli.
 	// The metadata is in the store in memory: users of kafkatest must not need etcd.
 	// To inject faults, it replaces handlers of broker/api. Its file system never syncs.
-	"integration/kafkatest": {"admin", "broker", "broker/api", "broker/config", "cli/secure", "controller/store", "logstore/vfs", "security/acl", "security/sasl"},
+	"integration/kafkatest": {"admin", "broker", "broker/api", "broker/config", "cli/secure", "controller/store", "internal/fault", "logstore/vfs", "security/acl", "security/sasl"},
 
 	// cluster has the faults and clients of all tests with several brokers. It damages disks through vfs, and builds batches for brokers
 	// that no client would choose.
@@ -223,6 +223,9 @@ var allowed = map[string][]string{
 	// bubble configures the package broker, like cli, with a network, a store and disks in memory.
 	"integration/cluster/bubble": {"broker", "broker/config", "broker/network", "controller/store", "integration/cluster", "integration/memnet", "logstore/vfs"},
 	"integration/commands":       {},
+
+	// reset empties the store and the directories, and keeps the sockets for the next node.
+	"broker/internal/reset": {"broker/config", "broker/network", "broker/server", "controller/metadata", "controller/store", "logstore", "logstore/vfs"},
 
 	// mend repairs damaged logs. readable finds the damage, also for search.
 	"broker/internal/mend":     {"broker/internal/readable", "broker/peer", "broker/replica", "controller", "controller/metadata", "internal/private", "internal/verdict", "logstore"},
