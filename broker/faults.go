@@ -29,7 +29,7 @@ func (n *node) allowFaults() *faults.Set {
 // startChaos comes after Ready, whose line must be the first.
 func (n *node) startChaos() {
 	if n.Chaos != nil && n.faults != nil {
-		n.faults.StartChaos(*n.Chaos, n.TraceOut)
+		n.parts.push(n.faults.StartChaos(*n.Chaos, n.TraceOut))
 	}
 }
 
