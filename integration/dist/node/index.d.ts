@@ -11,6 +11,13 @@ export interface Options {
   acls?: string[]
 }
 
+export interface Fault {
+  /** Resolves when the rule has applied, or rejects after 30 seconds. */
+  wait(): Promise<void>
+  /** Ends the rule early. It must still have applied. */
+  remove(): Promise<void>
+}
+
 export interface Broker {
   /** The address for clients: host:port. */
   readonly address: string
@@ -20,6 +27,12 @@ export interface Broker {
   readonly caFile?: string
   /** For a secure broker: the file with the properties of a Java client for the user admin, who may do everything. */
   readonly adminConfig?: string
+  /** Adds a rule with the words of `blumfeld fault add`: "redeliver --group billing". If a name has spaces, pass each word by itself. */
+  fault(...rule: string[]): Promise<Fault>
+  /** Removes the rules, and rejects if one has never applied. reset, stop and the end of the process do this too. */
+  endFaults(): Promise<void>
+  /** Returns the broker to its state after the start, like `blumfeld reset`. */
+  reset(): Promise<void>
   /** Ends the broker and deletes its data. Without a call of stop, the broker ends with the process. */
   stop(): Promise<void>
 }

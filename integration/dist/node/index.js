@@ -1,8 +1,61 @@
 'use strict'
 
-const { execFileSync, spawn } = require('node:child_process')
+const { execFile, execFileSync, spawn } = require('node:child_process')
 const { once } = require('node:events')
 const path = require('node:path')
+const { promisify } = require('node:util')
+
+// controls returns the methods for faults and reset. `flags` lead a command to the broker.
+function controls (program, flags) {
+  // These variables describe another cluster.
+  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('BLUMFELD_')))
+  const options = { env, stdio: 'pipe' }
+  const run = (...words) => promisify(execFile)(program, [...words, ...flags], options)
+    .then(done => JSON.parse(done.stdout), error => { throw new Error(error.stderr || error.message) })
+  const unchecked = []
+  // It is synchronous, so that it also works at the exit of the process.
+  function remove (fault) {
+    try {
+      fault.problem ??= JSON.parse(execFileSync(program, ['fault', 'clear', fault.id, ...flags], options))[0].applied ? '' : 'has never applied'
+    } catch (error) {
+      fault.problem = `cannot be checked: ${error.stderr}`
+    }
+    return fault.problem && `the fault "${fault.rule}" ${fault.problem}`
+  }
+  function check () {
+    process.off('exit', checkAtExit)
+    const problems = unchecked.splice(0).map(remove).filter(Boolean)
+    if (problems.length > 0) throw new Error(problems.join('; '))
+  }
+  function checkAtExit () {
+    try {
+      check()
+    } catch (error) {
+      console.error(error.message)
+      process.exitCode ||= 1
+    }
+  }
+  return {
+    keepUsers: () => run('reset', 'keep-users').catch(() => {}), // a broker that refuses this also refuses a reset
+    async fault (...words) {
+      const added = await run('fault', 'add', ...(words.length === 1 ? words[0].trim().split(/\s+/) : words))
+      const fault = { id: String(added.id), rule: added.rule }
+      if (unchecked.push(fault) === 1) process.on('exit', checkAtExit)
+      return {
+        async wait () { await run('fault', 'wait', fault.id, '--timeout=30s') },
+        async remove () { remove(fault) }
+      }
+    },
+    async endFaults () { check() },
+    async reset () {
+      try {
+        check()
+      } finally {
+        await run('reset')
+      }
+    }
+  }
+}
 
 // index.d.ts explains the options and the result.
 exports.startBroker = async function startBroker ({ topics = [], properties = {}, secure = false, users = {}, acls = [] } = {}) {
@@ -28,15 +81,19 @@ exports.startBroker = async function startBroker ({ topics = [], properties = {}
   const run = (words, input) => execFileSync(program, [...words, '--json', '--command-config', adminConfig], { input })
   for (const [name, password] of Object.entries(users)) run(['user', 'create', name], password)
   for (const acl of acls) run(['acl', 'add', ...acl.trim().split(/\s+/)], '')
+  const { keepUsers, ...methods } = controls(program, ['--json', '-b', ready[1], ...(secure ? ['--command-config', adminConfig] : [])])
+  if (secure) await keepUsers()
   return {
+    ...methods,
     address: ready[1],
     registryUrl: `${secure ? 'https' : 'http'}://${ready[1]}`,
     caFile,
     adminConfig,
     async stop () {
+      const checked = methods.endFaults()
       broker.ref()
       broker.stdin.end()
-      await ended
+      await checked.finally(() => ended)
     }
   }
 }

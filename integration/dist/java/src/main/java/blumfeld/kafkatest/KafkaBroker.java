@@ -14,6 +14,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Scanner;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
@@ -34,6 +36,7 @@ public final class KafkaBroker implements BeforeAllCallback, BeforeEachCallback,
   private final List<String> flags = new ArrayList<>(List.of("--temporary"));
   private final Map<String, String> passwords = new LinkedHashMap<>(); // by user
   private final List<String> acls = new ArrayList<>();
+  private final List<Fault> faults = new CopyOnWriteArrayList<>(); // of the present test
   private Path clientFolder;
   private Process process;
   private String address;
@@ -97,6 +100,64 @@ public final class KafkaBroker implements BeforeAllCallback, BeforeEachCallback,
     return (flags.contains("--secure") ? "https://" : "http://") + address;
   }
 
+  /**
+   * Adds a rule with the words of {@code blumfeld fault add}, for example "redeliver --group billing". If a name has spaces, pass each word by
+   * itself. The rule ends with the present test, which fails if the rule has never applied.
+   */
+  public Fault fault(String... rule) {
+    List<String> words = new ArrayList<>(List.of("fault", "add", "--json"));
+    words.addAll(List.of(rule.length == 1 ? rule[0].trim().split("\\s+") : rule));
+    Fault fault = new Fault(number("id", control(words.toArray(String[]::new))), String.join(" ", rule));
+    faults.add(fault);
+    return fault;
+  }
+
+  /** Returns the broker to its state after the start, like {@code blumfeld reset}. */
+  public void reset() {
+    faults.forEach(Fault::remove);
+    control("reset");
+  }
+
+  /** A rule in a running broker. */
+  public final class Fault {
+    private final String id;
+    private final String rule;
+    private String problem; // null until the rule is removed
+
+    private Fault(String id, String rule) {
+      this.id = id;
+      this.rule = rule;
+    }
+
+    /** Returns when the rule has applied, or throws an exception after 30 seconds. */
+    public void await() {
+      control("fault", "wait", id, "--timeout=30s");
+    }
+
+    /** Ends the rule before its test does. The test still fails if the rule has never applied. */
+    public synchronized void remove() {
+      if (problem != null) return;
+      try {
+        problem = number("applied", control("fault", "clear", id, "--json")).equals("0") ? "has never applied" : "";
+      } catch (UncheckedIOException e) {
+        problem = "cannot be checked: " + e.getMessage();
+      }
+    }
+  }
+
+  /** Returns a field of JSON. Inside a text, its quotes would have backslashes. */
+  private static String number(String field, String json) {
+    return Pattern.compile('"' + field + "\":\\s*(\\d+)").matcher(json).results().findFirst().orElseThrow().group(1);
+  }
+
+  private String control(String... words) {
+    try {
+      return run("", words);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e.getMessage(), e);
+    }
+  }
+
   @Override public void beforeAll(ExtensionContext context) throws IOException { start(context); }
   @Override public void beforeEach(ExtensionContext context) throws IOException { start(context); }
   @Override public void afterEach(ExtensionContext context) throws Exception { stop(context); }
@@ -117,26 +178,43 @@ public final class KafkaBroker implements BeforeAllCallback, BeforeEachCallback,
     clientFolder = Path.of(output.match().group(2), "client");
     for (Map.Entry<String, String> user : passwords.entrySet()) run(user.getValue(), "user", "create", user.getKey());
     for (String acl : acls) run("", ("acl add " + acl.trim()).split("\\s+"));
+    try {
+      if (flags.contains("--secure")) run("", "reset", "keep-users");
+    } catch (IOException e) {
+      // A broker that refuses this also refuses a reset.
+    }
   }
 
-  /** Runs a command as the user admin. */
-  private void run(String input, String... words) throws IOException {
+  /** Runs a command, as the user admin if the broker is secure, and returns its output. */
+  private String run(String input, String... words) throws IOException {
     List<String> command = new ArrayList<>(List.of(words));
     command.add(0, Binary.PATH.toString());
-    command.add("--command-config=" + clientFolder.resolve("client.properties"));
-    Process child = new ProcessBuilder(command).redirectErrorStream(true).start();
+    command.addAll(List.of("-b", address));
+    if (flags.contains("--secure")) command.add("--command-config=" + clientFolder.resolve("client.properties"));
+    ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
+    builder.environment().keySet().removeIf(name -> name.startsWith("BLUMFELD_")); // they describe another cluster
+    Process child = builder.start();
     try (OutputStream in = child.getOutputStream()) {
       in.write(input.getBytes(StandardCharsets.UTF_8));
     }
     String output = new String(child.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     if (child.onExit().join().exitValue() != 0) throw new IOException(output);
+    return output;
   }
 
   private void stop(ExtensionContext context) throws Exception {
-    if (!context.getUniqueId().equals(owner)) return;
-    owner = null;
-    process.getOutputStream().close();
-    process.waitFor();
+    List<String> problems = new ArrayList<>();
+    for (Fault fault : faults) {
+      faults.remove(fault);
+      fault.remove();
+      if (!fault.problem.isEmpty()) problems.add("the fault " + quote(fault.rule) + " " + fault.problem);
+    }
+    if (context.getUniqueId().equals(owner)) {
+      owner = null;
+      process.getOutputStream().close();
+      process.waitFor();
+    }
+    if (!problems.isEmpty() && context.getExecutionException().isEmpty()) throw new AssertionError(String.join("; ", problems));
   }
 
   /** The program of the broker. The first broker copies it out of the jar. */
