@@ -52,15 +52,6 @@ type sign struct {
 	first, last, newest time.Time
 }
 
-// Forget drops all evidence.
-func (l *Ledger) Forget() {
-	if l != nil {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.signs, l.dropped = nil, nil
-	}
-}
-
 // add counts a case. The caller holds mu.
 func (l *Ledger) add(k key, now time.Time) *sign {
 	if l.signs == nil {

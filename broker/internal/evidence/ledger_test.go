@@ -44,11 +44,14 @@ func TestManyLongIDs(t *testing.T) {
 	}
 }
 
+// forget drops all signs, as their limit can.
+func (l *Ledger) forget() { l.signs, l.dropped = nil, nil }
+
 func TestForget(t *testing.T) {
 	l, now := new(Ledger), time.Unix(1, 0)
 	c := l.Open(doctor.Client{ID: "shop"}, "L", "")
 	c.Reads("orders", false, now)
-	if l.Forget(); len(signsOf(l).Signs) > 0 {
+	if l.forget(); len(signsOf(l).Signs) > 0 {
 		t.Error("a sign is left")
 	}
 	if c.Reads("orders", false, now.Add(time.Second)); !signsOf(l).Signs[0].Open {
@@ -78,7 +81,7 @@ func TestAddresses(t *testing.T) {
 		if conn.Answered(new(kmsg.MetadataRequest), out, time.Time{}); len(signsOf(l).Signs) != 1 || signsOf(l).Signs[0].Act != doctor.Lists {
 			t.Errorf("%v: a list of all topics leaves %v", c, signsOf(l).Signs)
 		}
-		l.Forget()
+		l.forget()
 		conn.Answered(&kmsg.MetadataRequest{Topics: make([]kmsg.MetadataRequestTopic, 1)}, out, time.Time{})
 		for _, s := range signsOf(l).Signs {
 			got = s.Code
