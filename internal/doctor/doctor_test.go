@@ -74,6 +74,7 @@ func TestJudge(t *testing.T) {
 		{"misses a rebalance", "!slow_consumer?", []change{event(10, gh.Event{Kind: gh.Removed, Cause: gh.MissedRebalance})}},
 		{"commits after its session", "!slow_consumer?", []change{event(10, gh.Event{Kind: gh.Removed, Cause: gh.SessionExpired, LateCommit: true})}},
 		{"works without heartbeats", "!slow_consumer?", []change{event(20, expired), event(10, expired), sign(0, Rejoins, "g", 0, 1, 17, 17)}},
+		{"a worker of Connect", "", []change{event(10, expired), func(f *Facts) { f.Reports[0].Groups[0].ProtocolType = "connect" }}},
 		{"evicted", "", []change{event(10, gh.Event{Kind: gh.Removed, Cause: gh.Fault, LateCommit: true})}},
 		{"died", "!dead_consumer?", []change{event(10, expired)}},
 		{"died and returned", "", []change{event(10, expired), event(5, gh.Event{Kind: gh.Joined})}},

@@ -46,6 +46,9 @@ func (g group) shareReaders() (signs []Sign) {
 
 // departures judges how members have gone. Of each program, the last case counts.
 func (j *judge) departures(g group) {
+	if strings.EqualFold(g.Type, admin.ClassicGroup) && g.ProtocolType != "" && g.ProtocolType != "consumer" {
+		return // its members read no records, like the workers of Connect
+	}
 	judged := make(map[string]bool)
 	for i, e := range slices.Backward(g.Events) {
 		c, at := clientOf(e.Client), g.at(e.Time)
