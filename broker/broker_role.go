@@ -165,7 +165,7 @@ func (n *node) brokerDeps(brokers *peer.Brokers, p *partitions, c *coordinators.
 	deps.Partitions, deps.LeaderQuota, deps.BalanceQuota, deps.Pace = p.set, p.leaderQuota, p.balanceQuota, p.pace
 	deps.Meters = quota.NewMeters(n.Values.QuotaWindow(), n.Values.MutationWindow())
 	deps.Sessions = api.NewFetchSessions(config.MaxIncrementalFetchSessionCacheSlots.Of(n.Values), n.Now)
-	deps.Faults = n.allowFaults()
+	deps.Faults, deps.WasReset = n.allowFaults(), n.beforeReset != nil
 	deps.FetchMaxBytes = config.FetchMaxBytes.Of(n.Values)
 	deps.Groups, deps.Txns, deps.Markers, deps.Producers = c.Groups, c.Txns, c.Markers, c.Producers
 	deps.ShareStates, deps.ShareRouter, deps.Shares = c.Shares.States, c.Shares.Router, c.Shares.Leader

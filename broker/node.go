@@ -243,7 +243,7 @@ func (n *node) openFiles(ctx context.Context) (err error) {
 	if err := n.dirs.CheckClusterID(n.controller.Image().ClusterID(), false); err != nil {
 		return err
 	}
-	if err = n.series.Opened(ctx); err == reset.ErrAgain {
+	if err = n.series.Opened(ctx, n.FS, n.dirs.All); err == reset.ErrAgain {
 		n.Logger.Warn("completing a reset that was interrupted")
 		n.fail(err)
 	}

@@ -27,7 +27,7 @@ func (c Config) runSeries(ctx context.Context, begun time.Time) (err error) {
 	}()
 	open, level := c.OpenStore, cmp.Or(c.LogLevel, new(slog.LevelVar))
 	c.OpenStore = func(ctx context.Context, dir string, id int32, logger *slog.Logger) (store.Store, error) {
-		return series.OpenStore(ctx, id, c.allDirs(), func() (store.Store, error) { return open(ctx, dir, id, logger) })
+		return series.OpenStore(ctx, c.FS, c.Values, id, func() (store.Store, error) { return open(ctx, dir, id, logger) })
 	}
 	for n, firstLevel := new(node), level.Level(); ; begun = c.Now() {
 		n = &node{Config: c, series: series, faults: n.faults, beforeReset: n.image()}

@@ -3,6 +3,7 @@ package broker
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
@@ -13,11 +14,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/config"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/integration/wait"
 	"blumfeld/logstore/vfs"
 )
 
@@ -87,17 +90,19 @@ func TestResetLeavesTheKeysOfTheStart(t *testing.T) {
 
 func TestResetNeedsDisposableData(t *testing.T) {
 	for history, want := range map[string]int{
-		"faults":                     http.StatusOK,
-		"faults faults faults":       http.StatusOK,
-		"faults plain":               http.StatusForbidden,
-		"plain faults faults":        http.StatusConflict,
-		"faults plain faults":        http.StatusConflict,
-		"faults second-disk":         http.StatusConflict,
-		"faults restore faults":      http.StatusConflict,
-		"faults other-broker faults": http.StatusConflict,
+		"faults":                      http.StatusOK,
+		"faults faults faults":        http.StatusOK,
+		"faults plain":                http.StatusForbidden,
+		"plain faults faults":         http.StatusConflict,
+		"faults plain faults":         http.StatusConflict,
+		"faults plain-on-copy faults": http.StatusConflict,
+		"faults second-disk":          http.StatusConflict,
+		"faults restore faults":       http.StatusConflict,
+		"faults other-broker faults":  http.StatusConflict,
 	} {
 		bubble(t, history, func(t *testing.T) {
-			disk, s := vfs.NewMem(time.Now), lastingStore{store.NewMem()}
+			first := &journaledStore{Store: store.NewMem()}
+			disk, s := vfs.NewMem(time.Now), lastingStore{first}
 			var r *running
 			for i, step := range strings.Fields(history) {
 				if i > 0 && r.done != nil {
@@ -108,6 +113,8 @@ func TestResetNeedsDisposableData(t *testing.T) {
 					r = startWith(t, nil, keptIn(disk, s), withFaults)
 				case "plain":
 					r = run(t, disk, nil, s)
+				case "plain-on-copy":
+					r = run(t, disk, nil, first.clone())
 				case "second-disk":
 					r = startWith(t, config.Properties{"log.dirs": memDir + ",/second"}, keptIn(disk, s), withFaults)
 				case "other-broker":
@@ -150,6 +157,14 @@ func (s *journaledStore) Txn(ctx context.Context, conds []store.Cond, ops []stor
 	return rev, ok, err
 }
 
+func (s *journaledStore) clone() store.Store {
+	clone := store.NewMem()
+	for _, ops := range s.txns {
+		clone.Txn(context.Background(), nil, ops)
+	}
+	return clone
+}
+
 // The power fails before each write of a reset. The next start finds all data or none.
 func TestCrashDuringReset(t *testing.T) {
 	bubble(t, "each write", func(t *testing.T) {
@@ -160,11 +175,7 @@ func TestCrashDuringReset(t *testing.T) {
 			if resetting.Load() && op.Mutates() {
 				s.mu.Lock()
 				defer s.mu.Unlock()
-				left := store.NewMem()
-				for _, ops := range s.txns {
-					left.Txn(t.Context(), nil, ops)
-				}
-				crashes = append(crashes, keptIn(disk.CrashClone(random), left))
+				crashes = append(crashes, keptIn(disk.CrashClone(random), s.clone()))
 			}
 			return nil
 		}), s))
@@ -188,5 +199,22 @@ func TestCrashDuringReset(t *testing.T) {
 		if completed < 2 {
 			t.Errorf("only %d starts have completed a reset", completed)
 		}
+	})
+}
+
+func TestMembersJoinAgainAfterReset(t *testing.T) {
+	bubble(t, "consumer and share", func(t *testing.T) {
+		r := startWith(t, nil, withFaults)
+		r.wantPost("/reset", "", http.StatusOK)
+		c := r.dial()
+		wait.For(t, func() error {
+			ask[*kmsg.FindCoordinatorResponse](c, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
+			consumer := ask[*kmsg.ConsumerGroupHeartbeatResponse](c, &kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: "g", MemberID: "m", MemberEpoch: 2})
+			share := ask[*kmsg.ShareGroupHeartbeatResponse](c, &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: "g", MemberID: "m", MemberEpoch: 2})
+			if want := kerr.UnknownMemberID.Code; consumer.ErrorCode != want || share.ErrorCode != want {
+				return fmt.Errorf("the codes are %d and %d", consumer.ErrorCode, share.ErrorCode)
+			}
+			return nil
+		})
 	})
 }

@@ -52,7 +52,7 @@ func consumerGroupHeartbeat(_ context.Context, d *Deps, r *Request) Reply {
 		if !arrived {
 			a.Err = kerr.NotCoordinator
 		}
-		if a.Err != nil {
+		if a.Err = d.forMember(a.Err, in.MemberEpoch); a.Err != nil {
 			out.ErrorCode, out.ErrorMessage = code(a.Err), message(a.Err)
 			return out
 		}

@@ -84,6 +84,8 @@ type Deps struct {
 	Logger        *slog.Logger
 	LogLevel      *slog.LevelVar // the level of Logger, which clients can change (KIP-412)
 	Now           func() time.Time
+
+	WasReset bool // `blumfeld reset` has run in this process
 }
 
 // Request is a decoded request with information about its client.

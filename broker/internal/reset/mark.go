@@ -1,14 +1,18 @@
 package reset
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"sync"
 
+	"blumfeld/broker/config"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/logstore"
+	"blumfeld/logstore/vfs"
 )
 
 // The data is disposable if markKey has the revision of the broker's registration. Each run of each version registers before it serves, but
@@ -20,6 +24,9 @@ const (
 	pendingKey = ownPrefix + "pending"    // exists while the logs are being deleted
 )
 
+// markFile must also be in each log directory, because someone can put an old copy of the metadata beside newer logs.
+const markFile = "broker.disposable"
+
 // markedStore keeps the mark valid, and stays open for the next node.
 type markedStore struct {
 	store.Store
@@ -30,8 +37,8 @@ type markedStore struct {
 	close        func() error
 }
 
-// OpenStore returns the metadata store of a single node with these directories.
-func (s *Series) OpenStore(ctx context.Context, nodeID int32, dirs []string, open func() (store.Store, error)) (store.Store, error) {
+// OpenStore returns the metadata store of a single node.
+func (s *Series) OpenStore(ctx context.Context, fsys vfs.FS, v config.Values, nodeID int32, open func() (store.Store, error)) (store.Store, error) {
 	if s.store != nil {
 		return s.store, nil
 	}
@@ -40,7 +47,7 @@ func (s *Series) OpenStore(ctx context.Context, nodeID int32, dirs []string, ope
 		return nil, err
 	}
 	m := &markedStore{Store: opened, series: s, registration: metadata.BrokerKey(nodeID), close: sync.OnceValue(opened.Close)}
-	disposable, err := m.judge(ctx, dirs)
+	disposable, err := m.judge(ctx, fsys, v)
 	if err != nil {
 		opened.Close()
 		return nil, err
@@ -56,12 +63,12 @@ func (s *Series) OpenStore(ctx context.Context, nodeID int32, dirs []string, ope
 	return m, nil
 }
 
-func (m *markedStore) judge(ctx context.Context, dirs []string) (disposable bool, _ error) {
+func (m *markedStore) judge(ctx context.Context, fsys vfs.FS, v config.Values) (disposable bool, _ error) {
 	own, _, err := m.Range(ctx, ownPrefix)
 	if err != nil || len(own) == 0 && !m.series.enabled {
 		return false, err
 	}
-	for _, dir := range dirs {
+	for _, dir := range slices.Concat(v.LogDirs(), []string{v.MetadataDir()}) {
 		if dir, err = filepath.Abs(dir); err != nil {
 			return false, err
 		}
@@ -70,6 +77,11 @@ func (m *markedStore) judge(ctx context.Context, dirs []string) (disposable bool
 	all, _, err := m.Range(ctx, "")
 	if err != nil || len(all) == 0 { // a node does not start with an empty store and used directories
 		return err == nil, err
+	}
+	for _, dir := range v.LogDirs() {
+		if _, err := fsys.Stat(filepath.Join(dir, markFile)); err != nil {
+			return false, nil
+		}
 	}
 	var mark, registration store.KV
 	for _, kv := range all {
@@ -119,4 +131,25 @@ func (m *markedStore) Close() error {
 		return nil
 	}
 	return m.close()
+}
+
+// markDirs writes markFile to new directories, and removes it in each run that cannot be reset.
+func (s *Series) markDirs(fsys vfs.FS, dirs []*logstore.Dir) error {
+	wanted := s.store != nil && s.enabled
+	for _, dir := range dirs {
+		name := filepath.Join(dir.Path(), markFile)
+		if dir.Offline() != nil {
+			continue
+		}
+		var err error
+		if _, absent := fsys.Stat(name); wanted && absent != nil {
+			err = vfs.WriteFileAtomic(fsys, dir.Path(), name, nil)
+		} else if !wanted && absent == nil {
+			err = cmp.Or(fsys.Remove(name), fsys.SyncDir(dir.Path()))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -9,15 +9,19 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 	"blumfeld/logstore"
+	"blumfeld/logstore/vfs"
 )
 
 // Opened must be called when a node knows that its store and its directories belong together. It returns ErrAgain if a reset was interrupted.
-func (s *Series) Opened(ctx context.Context) error {
+func (s *Series) Opened(ctx context.Context, fsys vfs.FS, dirs []*logstore.Dir) error {
 	if s.store == nil || s.access != nil {
-		return nil
+		return s.markDirs(fsys, dirs)
 	}
-	if err := s.noteAccess(ctx); err != nil || !s.store.pending {
+	if err := s.noteAccess(ctx); err != nil {
 		return err
+	}
+	if !s.store.pending {
+		return s.markDirs(fsys, dirs)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -106,12 +106,12 @@ func (p *Partition) load() {
 // storeError returns the error that a member gets if the store, or the replica, refuses an operation. The operation is "read" or "write". The text is
 // the same as in Kafka.
 func storeError(operation string, err error) error {
-	var code *kerr.Error
+	var code error
 	switch {
 	case errors.Is(err, kerr.FencedLeaderEpoch), errors.Is(err, kerr.FencedStateEpoch):
 		code = kerr.NotLeaderForPartition
-	case errors.Is(err, kerr.InvalidRequest): // the state does not exist
-		code = kerr.UnknownServerError
+	case errors.Is(err, kerr.InvalidRequest):
+		code = errNoState
 	default:
 		return err
 	}
@@ -125,12 +125,15 @@ func storeError(operation string, err error) error {
 	return fmt.Errorf("%s: %w", message, code)
 }
 
+// errNoState is not logged: a client of a deleted group causes it with each fetch.
+var errNoState = fmt.Errorf("%w", kerr.UnknownServerError)
+
 // end stops the share partition because of an error. All changes that are not saved yet fail with this error.
 func (p *Partition) end(err error) {
 	p.mu.Lock()
 	p.endLocked(err)
 	p.mu.Unlock()
-	if !errors.Is(err, errReplaced) && !errors.Is(err, context.Canceled) {
+	if !errors.Is(err, errReplaced) && !errors.Is(err, context.Canceled) && !errors.Is(err, errNoState) {
 		p.leader.Logger.Warn("a share partition stops; the next member that reads it loads its state again",
 			"group", p.key.Group, "topic", p.replica.Topic(), "partition", p.key.Partition, "leader epoch", p.epoch, "err", err)
 	}

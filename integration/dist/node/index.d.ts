@@ -27,8 +27,8 @@ export interface Broker {
   readonly caFile?: string
   /** For a secure broker: the file with the properties of a Java client for the user admin, who may do everything. */
   readonly adminConfig?: string
-  /** Adds a rule with the words of `blumfeld fault add`: "redeliver --group billing". If a name has spaces, pass each word by itself. */
-  fault(...rule: string[]): Promise<Fault>
+  /** Adds a rule with the words of `blumfeld fault add`: "redeliver --group billing". Quotes work as in a shell. */
+  fault(rule: string): Promise<Fault>
   /** Removes the rules, and rejects if one has never applied. reset, stop and the end of the process do this too. */
   endFaults(): Promise<void>
   /** Returns the broker to its state after the start, like `blumfeld reset`. */

@@ -5,6 +5,17 @@ const { once } = require('node:events')
 const path = require('node:path')
 const { promisify } = require('node:util')
 
+// wordsOf splits a rule like a shell.
+function wordsOf (rule) {
+  const words = ['']
+  for (const [piece, single, double, escaped] of rule.trim().matchAll(/'([^']*)'|"((?:\\.|[^"\\])*)"|\\(.)|\s+|./gs)) {
+    if (/^['"\\]$/.test(piece)) throw new Error(`the rule has an unfinished ${piece}`)
+    if (/^\s/.test(piece)) words.push('')
+    else words[words.length - 1] += single ?? double?.replace(/\\(["\\])/g, '$1') ?? escaped ?? piece
+  }
+  return words
+}
+
 // controls returns the methods for faults and reset. `flags` lead a command to the broker.
 function controls (program, flags) {
   // These variables describe another cluster.
@@ -37,8 +48,8 @@ function controls (program, flags) {
   }
   return {
     keepUsers: () => run('reset', 'keep-users').catch(() => {}), // a broker that refuses this also refuses a reset
-    async fault (...words) {
-      const added = await run('fault', 'add', ...(words.length === 1 ? words[0].trim().split(/\s+/) : words))
+    async fault (rule) {
+      const added = await run('fault', 'add', ...wordsOf(rule))
       const fault = { id: String(added.id), rule: added.rule }
       if (unchecked.push(fault) === 1) process.on('exit', checkAtExit)
       return {

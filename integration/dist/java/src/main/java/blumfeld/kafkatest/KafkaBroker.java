@@ -101,15 +101,24 @@ public final class KafkaBroker implements BeforeAllCallback, BeforeEachCallback,
   }
 
   /**
-   * Adds a rule with the words of {@code blumfeld fault add}, for example "redeliver --group billing". If a name has spaces, pass each word by
-   * itself. The rule ends with the present test, which fails if the rule has never applied.
+   * Adds a rule with the words of {@code blumfeld fault add}, for example "redeliver --group billing". Quotes work as in a shell.
+   * The rule ends with the present test, which fails if the rule has never applied.
    */
-  public Fault fault(String... rule) {
-    List<String> words = new ArrayList<>(List.of("fault", "add", "--json"));
-    words.addAll(List.of(rule.length == 1 ? rule[0].trim().split("\\s+") : rule));
-    Fault fault = new Fault(number("id", control(words.toArray(String[]::new))), String.join(" ", rule));
+  public Fault fault(String rule) {
+    List<String> words = new ArrayList<>(List.of("fault", "add", "--json", ""));
+    Pattern.compile("(?s)'[^']*'|\"(?:\\\\.|[^\"\\\\])*\"|\\\\.|\\s+|.").matcher(rule.trim()).results().forEach(piece -> {
+      words.add(piece.group().isBlank() ? "" : words.remove(words.size() - 1) + unquote(piece.group()));
+    });
+    Fault fault = new Fault(number("id", control(words.toArray(String[]::new))), rule);
     faults.add(fault);
     return fault;
+  }
+
+  private static String unquote(String piece) {
+    if (piece.matches("['\"\\\\]")) throw new IllegalArgumentException("the rule has an unfinished " + piece);
+    if (piece.startsWith("'")) return piece.substring(1, piece.length() - 1);
+    if (piece.startsWith("\"")) return piece.substring(1, piece.length() - 1).replaceAll("\\\\([\"\\\\])", "$1");
+    return piece.startsWith("\\") ? piece.substring(1) : piece;
   }
 
   /** Returns the broker to its state after the start, like {@code blumfeld reset}. */

@@ -1,0 +1,16 @@
+package api
+
+import (
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// forMember returns the error for a heartbeat. A reset deletes groups that have members. Their clients would end after GROUP_ID_NOT_FOUND,
+// but join again after UNKNOWN_MEMBER_ID.
+func (d *Deps) forMember(err error, epoch int32) error {
+	if d.WasReset && epoch != 0 && errors.Is(err, kerr.GroupIDNotFound) {
+		return kerr.UnknownMemberID
+	}
+	return err
+}
