@@ -38,7 +38,7 @@ func joinGroup(_ context.Context, d *Deps, r *Request) Reply {
 	for _, p := range in.Protocols {
 		join.Protocols = append(join.Protocols, group.Protocol{Name: p.Name, Metadata: bytes.Clone(p.Metadata)})
 	}
-	join.Software = r.Software.name
+	join.Software, join.Connection = r.Software.name, r.Connection
 	return onceMembersAct(d.Groups.Join(join), func(joined group.JoinResponse, arrived bool) kmsg.Response {
 		if !arrived {
 			joined = group.JoinResponse{Err: kerr.NotCoordinator, Generation: -1, MemberID: in.MemberID}

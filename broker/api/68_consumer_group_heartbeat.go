@@ -46,7 +46,7 @@ func consumerGroupHeartbeat(_ context.Context, d *Deps, r *Request) Reply {
 			beat.Owned = append(beat.Owned, group.ConsumerPartition{Topic: t.TopicID, Number: p})
 		}
 	}
-	beat.Software = r.Software.name
+	beat.Software, beat.Connection = r.Software.name, r.Connection
 	beat.Faults = r.faults.forGroup()
 	return onceStored(d.Groups.HeartbeatConsumer(beat), func(a group.ConsumerHeartbeatResponse, arrived bool) kmsg.Response {
 		if !arrived {

@@ -27,7 +27,7 @@ func shareGroupHeartbeat(_ context.Context, d *Deps, r *Request) Reply {
 	beat := group.ShareHeartbeatRequest{Group: in.GroupID}
 	beat.MemberID, beat.Epoch, beat.Rack, beat.Topics = in.MemberID, in.MemberEpoch, in.RackID, in.SubscribedTopicNames
 	beat.ClientID, beat.ClientHost = r.ClientID, "/"+r.ClientHost
-	beat.Software = r.Software.name
+	beat.Software, beat.Connection = r.Software.name, r.Connection
 	beat.Faults = r.faults.forGroup()
 	return onceStored(d.Groups.HeartbeatShare(beat), func(a group.ShareHeartbeatResponse, arrived bool) kmsg.Response {
 		if !arrived {

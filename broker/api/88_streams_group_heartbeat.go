@@ -37,7 +37,7 @@ func streamsGroupHeartbeat(_ context.Context, d *Deps, r *Request) Reply {
 		out.ErrorCode, out.ErrorMessage = code(err), message(err)
 		return answer(out)
 	}
-	beat.Software = r.Software.name
+	beat.Software, beat.Connection = r.Software.name, r.Connection
 	beat.Faults = r.faults.forGroup()
 	beaten := d.Groups.HeartbeatStreams(beat)
 	return Reply{Wait: func(ctx context.Context) Reply {

@@ -98,6 +98,7 @@ type Request struct {
 	Listener   string // name of the listener on which the request arrived
 	ClientHost string // address of the client, without port
 	LocalHost  string // host with which the client reaches this broker, without port
+	Connection uint64 // the number of the connection; 0: unknown
 	Received   time.Time
 	Software   Software
 	Evidence   *evidence.Conn // nil unless the sender is an application

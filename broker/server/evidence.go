@@ -12,5 +12,5 @@ func (c *conn) addEvidence(r *api.Request) {
 		_, port, _ := net.SplitHostPort(c.nc.LocalAddr().String())
 		c.introduced, c.evidence = true, c.s.opts.Deps.OpenEvidence(r, net.JoinHostPort(c.local, port))
 	}
-	r.Evidence = c.evidence
+	r.Evidence, r.Connection = c.evidence, c.id
 }

@@ -54,7 +54,7 @@ func (r *JoinRequest) handle(s *core, w *waiter[JoinResponse]) {
 		w.Fail(err)
 		return
 	}
-	s.software = r.Software
+	s.software, s.connection = r.Software, r.Connection
 	s.hear(g, r.MemberID, r.Software)
 	s.step(g, joinEvent{w, r})
 }

@@ -34,10 +34,11 @@ type core struct {
 	now        time.Time       // time of this turn
 	stateEpoch int32           // the highest epoch with which this process has initialized the state of a share partition
 
-	book     grouphistory.Book
-	software string // of the client whose join or heartbeat is being handled
-	lines    allowance
-	unlogged int // events since the last line in the log
+	book       grouphistory.Book
+	software   string // of the client whose join or heartbeat is being handled
+	connection uint64 // likewise
+	lines      allowance
+	unlogged   int // events since the last line in the log
 
 	loadedPartitions shard.Loaded
 	readers          chan struct{} // has an element for each partition that is being read; its capacity limits their number

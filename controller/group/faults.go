@@ -25,14 +25,15 @@ type Faults interface {
 
 // Origin is what the broker knows about the sender of a request.
 type Origin struct {
-	Software string // the name of the client library
-	Faults   Faults // nil: none
+	Software   string // the name of the client library
+	Connection uint64 // differs between the connections of this broker; 0: unknown
+	Faults     Faults // nil: none
 }
 
 // beforeHeartbeat notes a heartbeat, and asks the rules about its member. It evicts the member, so that the heartbeat fails by itself, or returns
 // the name of a rule for which the caller must begin a rebalance.
 func (s *core) beforeHeartbeat(id, memberID string, epoch int32, o Origin) (rebalanceBy string) {
-	s.software = o.Software
+	s.software, s.connection = o.Software, o.Connection
 	g := s.groups[id]
 	if g == nil || g.failed || epoch < 0 {
 		return ""

@@ -74,7 +74,12 @@ func (s *core) record(g *group, events []grouphistory.Event) {
 		case e.Cause == grouphistory.Rejoined && p.phase == settled && p.topics != s.hashTopics(g):
 			e.Cause = grouphistory.TopicsChanged
 		case e.Kind == grouphistory.Joined:
-			p.admit(e.MemberID, &stay{grouphistory.Stay{Joined: s.now, Heard: s.now}, grouphistory.CutName(s.software)})
+			out := p.log.DropOut(s.connection, e.ClientID)
+			if out != nil {
+				s.amend(g, out, &out.CameBack)
+			}
+			begun := grouphistory.Stay{Joined: s.now, Heard: s.now, Again: out != nil, Connection: s.connection}
+			p.admit(e.MemberID, &stay{begun, grouphistory.CutName(s.software)})
 		}
 		if st := p.stays[e.MemberID]; st != nil {
 			e.Software = st.software
@@ -106,6 +111,14 @@ func (s *core) record(g *group, events []grouphistory.Event) {
 func (s *core) add(g *group, e grouphistory.Event) {
 	e.Time, e.Members, e.Host = s.now, g.kind.Size(), strings.TrimPrefix(e.Host, "/")
 	s.logEvent(g, s.book.Add(&g.remember().log, e))
+}
+
+// amend sets a flag of an earlier event, and warns if only this shows the trouble.
+func (s *core) amend(g *group, e *grouphistory.Event, flag *bool) {
+	warned := e.Trouble()
+	if *flag = true; !warned && e.Trouble() {
+		s.logEvent(g, *e)
+	}
 }
 
 // hashTopics returns a hash of the subscribed topics of a classic group. Its leader watches them, and need not say why it joins again.
@@ -148,10 +161,7 @@ func (s *core) noteCommit(g *group, r *CommitRequest, refusal error) {
 	if refusal != nil {
 		// A client that closes can send its last commit and its goodbye at the same time.
 		if e := g.departure(r.MemberID); st == nil && r.Generation >= 0 && e != nil && s.now.Sub(e.Time) >= time.Second {
-			warned := e.Trouble()
-			if e.LateCommit = true; !warned && e.Trouble() {
-				s.logEvent(g, *e)
-			}
+			s.amend(g, e, &e.LateCommit)
 		}
 		return
 	}

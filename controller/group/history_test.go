@@ -30,6 +30,9 @@ type actor struct {
 	owns     []int32
 	joins    int
 	faults   Faults
+
+	connection uint64
+	warnings   bytes.Buffer
 }
 
 // eachActor runs a test for each protocol, with a member that has both partitions of the topic t.
@@ -37,7 +40,7 @@ func eachActor(t *testing.T, protocols string, test func(*testing.T, *actor)) {
 	for _, name := range strings.Fields(protocols) {
 		t.Run(name, func(t *testing.T) {
 			protocol, static := strings.CutPrefix(name, "static-")
-			a := &actor{t: t, cl: newClock(), d: newDisk(), protocol: protocol}
+			a := &actor{t: t, cl: newClock(), d: newDisk(), protocol: protocol, connection: 1}
 			if static {
 				a.instance = new("i")
 			}
@@ -62,6 +65,7 @@ const (
 func (a *actor) open() {
 	a.c = open(a.t, a.d, a.cl, func(o *Options) {
 		withStreams(o)
+		o.Logger = slog.New(slog.NewTextHandler(&a.warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
 		o.Topics = func() Topics { return &a.topics }
 	})
 }
@@ -94,7 +98,7 @@ func (a *actor) settle(partitions int) {
 func (a *actor) rejoin(topics ...string) {
 	a.t.Helper()
 	r := consumerJoin("g", "a", a.id, topics...)
-	r.InstanceID, r.RequireKnownMemberID, r.Software = a.instance, false, "library"
+	r.InstanceID, r.RequireKnownMemberID, r.Software, r.Connection = a.instance, false, "library", a.connection
 	a.cl.advance(a.c, 2*time.Millisecond)
 	j := await(a.t, a.c.Join(r))
 	wantError(a.t, "join", j.Err, nil)
@@ -104,7 +108,7 @@ func (a *actor) rejoin(topics ...string) {
 }
 
 func (a *actor) beat() error {
-	origin, topic := Origin{"library", a.faults}, TopicID{1}
+	origin, topic := Origin{"library", a.connection, a.faults}, TopicID{1}
 	switch a.protocol {
 	case "consumer":
 		r := beat848("g", a.id, a.epoch)
@@ -218,6 +222,38 @@ func TestLateCommitWithoutMemberID(t *testing.T) {
 		a.id = ""
 		wantError(t, "commit", a.commit(1, false), kerr.UnknownMemberID)
 		wantTexts(t, a.wantEvents("left $"), "left after 1m5s; a later commit was refused")
+	})
+}
+
+func TestSlowMemberWithoutAReasonIsLogged(t *testing.T) {
+	eachActor(t, "classic mixed consumer streams static-consumer static-streams", func(t *testing.T, a *actor) {
+		for _, round := range []struct {
+			name       string
+			beats      int
+			connection uint64
+			warnings   int
+		}{{"a restart", 61, 2, 0}, {"too slow", 61, 2, 1}, {"a short stay", 1, 2, 1}, {"too slow again", 61, 2, 2}} {
+			for range round.beats {
+				if a.cl.advance(a.c, 5*time.Second); a.beat() == kerr.RebalanceInProgress {
+					a.rejoin("t")
+				}
+			}
+			if a.epoch = -1; a.instance != nil {
+				a.epoch = -2
+			}
+			if a.isClassic() {
+				await(t, a.c.Leave(LeaveRequest{"g", []LeavingMember{{MemberID: a.id}}}))
+			} else {
+				wantError(t, "leave", a.beat(), nil)
+			}
+			a.connection = round.connection
+			if a.join(); strings.Count(a.warnings.String(), "without a restart; probably it took more than") != round.warnings {
+				t.Fatalf("after %s, want %d warnings:\n%s", round.name, round.warnings, &a.warnings)
+			}
+		}
+		if o, err := a.c.Observe("g"); err != nil || !o.Members[0].Again {
+			t.Errorf("%+v, %v", o.Members, err)
+		}
 	})
 }
 

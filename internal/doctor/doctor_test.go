@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -33,7 +34,7 @@ func shop() gh.Client {
 }
 
 func event(at int, e gh.Event) change {
-	e.Time, e.Client, e.Joined, e.Heard = then(at), shop(), then(at+7), then(at+1)
+	e.Time, e.Client, e.Joined, e.Heard = then(at), shop(), cmp.Or(e.Joined, then(at+7)), then(at+1)
 	return func(f *Facts) { f.Reports[0].Groups[0].Events = append(f.Reports[0].Groups[0].Events, e) }
 }
 
@@ -69,11 +70,17 @@ func TestJudge(t *testing.T) {
 		{"faster since", "", []change{event(20, slow), member(10, 10, 5)}},
 		{"slow by a rule", "", []change{event(20, slow), sign(1, Faulted, "", 0, 1, 25, 25)}},
 		{"restarts", "", []change{event(20, left), event(10, left)}},
-		{"rejoins", "!slow_consumer?", []change{event(20, left), event(10, left), sign(0, Rejoins, "g", 0, 1, 17, 17)}},
-		{"subscribes anew", "", []change{event(10, left), sign(0, Rejoins, "g", 0, 1, 9, 9)}},
+		{"rejoins", "!slow_consumer?", []change{event(10, gh.Event{Kind: gh.Left, Stay: gh.Stay{Again: true}})}},
+		{"subscribes anew", "", []change{event(10, gh.Event{Kind: gh.Left, CameBack: true})}},
+		{"ends, long after it was slow", "", []change{event(10, gh.Event{Kind: gh.Left, Stay: gh.Stay{Again: true, Joined: then(9000)}})}},
+		{"slow now and then", "!slow_consumer?", []change{event(10, gh.Event{Kind: gh.Left, CameBack: true, Stay: gh.Stay{Again: true, Joined: then(9000)}})}},
+		{"finds its new coordinator late", "", []change{event(10, expired), func(f *Facts) {
+			e := &f.Reports[0].Groups[0].Events[0]
+			e.Stay, e.LateCommit = gh.Stay{}, true
+		}}},
 		{"misses a rebalance", "!slow_consumer?", []change{event(10, gh.Event{Kind: gh.Removed, Cause: gh.MissedRebalance})}},
 		{"commits after its session", "!slow_consumer?", []change{event(10, gh.Event{Kind: gh.Removed, Cause: gh.SessionExpired, LateCommit: true})}},
-		{"works without heartbeats", "!slow_consumer?", []change{event(20, expired), event(10, expired), sign(0, Rejoins, "g", 0, 1, 17, 17)}},
+		{"works without heartbeats", "!slow_consumer?", []change{event(20, expired), event(10, gh.Event{Kind: gh.Removed, Cause: gh.SessionExpired, Stay: gh.Stay{Again: true}})}},
 		{"a worker of Connect", "", []change{event(10, expired), func(f *Facts) { f.Reports[0].Groups[0].ProtocolType = "connect" }}},
 		{"evicted", "", []change{event(10, gh.Event{Kind: gh.Removed, Cause: gh.Fault, LateCommit: true})}},
 		{"died", "!dead_consumer?", []change{event(10, expired)}},

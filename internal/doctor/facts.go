@@ -95,11 +95,8 @@ const (
 	Fenced    Act = "fenced"     // Code is the epoch
 )
 
-// The acts with a group.
-const (
-	SeeksGroup Act = "seeks_group"
-	Rejoins    Act = "rejoins" // on the connection on which it has left, or has learnt that it is out
-)
+// SeeksGroup is the only act with a group.
+const SeeksGroup Act = "seeks_group"
 
 // The acts with a listener.
 const (

@@ -55,7 +55,7 @@ func (j *judge) departures(g group) {
 		if !j.recent(at) {
 			return
 		}
-		if how, sure := j.slowness(g, e); how != "" {
+		if how, sure := slowness(e); how != "" {
 			if !judged[stem(c.ID)] && !g.keepsUp(i) {
 				j.blame(true, c, at-allowance(e.Client), Finding{
 					Kind: "slow_consumer", Probably: !sure, Group: g.ID, Text: fmt.Sprintf("the group %q processes its records too slowly", g.ID),
@@ -81,32 +81,21 @@ func (g group) sessionSetting(c Client) string {
 	return libraryOf(c).session
 }
 
-// IsPollTimeout reports whether a member says that it leaves because it is too slow.
-func IsPollTimeout(reason string) bool { return strings.Contains(reason, "poll timeout") }
-
 // slowness returns how an event shows that a member is too slow, or "".
-func (j *judge) slowness(g group, e grouphistory.Event) (how string, sure bool) {
-	overstayed := func(o grouphistory.Event) bool {
-		return o.Kind == grouphistory.Left && o.Cause != grouphistory.Fault && o.Reason == "" && o.ClientID == e.ClientID &&
-			!o.Joined.IsZero() && o.RebalanceTimeoutMs > 0 && o.Time.Sub(o.Joined) >= allowance(o.Client)
-	}
-	expired := func(o grouphistory.Event) bool {
-		return o.Cause == grouphistory.SessionExpired && o.ClientID == e.ClientID && !o.Joined.IsZero()
-	}
-	repeats := func(same func(grouphistory.Event) bool) bool { // a program that starts again has a new connection, so it does not rejoin
-		return slices.ContainsFunc(g.Events, func(o grouphistory.Event) bool { return same(o) && !o.Time.After(e.Joined) }) &&
-			j.also(Sign{Client: clientOf(e.Client), Name: g.ID}, Rejoins, func(s Sign) bool { return s.Last >= g.at(e.Joined)-time.Second })
-	}
+func slowness(e grouphistory.Event) (how string, sure bool) {
+	expired := e.Cause == grouphistory.SessionExpired && !e.Heard.IsZero() // otherwise it has only not found its new coordinator in time
+	// A program that was slow long ago can now just have ended.
+	repeats := e.Again && (e.CameBack || e.Time.Sub(e.Joined) < 2*allowance(e.Client)+time.Minute)
 	switch {
-	case e.Kind == grouphistory.Left && IsPollTimeout(e.Reason):
+	case e.SaysSlow():
 		return fmt.Sprintf("left with the reason %q, as it may take only %s between polls", e.Reason, span(allowance(e.Client))), true
 	case e.Cause == grouphistory.MissedRebalance && !e.Heard.IsZero() && (e.LateCommit || e.Time.Sub(e.Heard) < allowance(e.Client)):
 		return "was removed, because it was alive but did not take part in a rebalance within " + span(allowance(e.Client)), false
-	case e.LateCommit && (e.Cause == grouphistory.SessionExpired || overstayed(e)):
+	case e.LateCommit && (expired || e.Overdue()):
 		return "dropped out of the group, and then still tried to commit", false
-	case overstayed(e) && repeats(overstayed):
+	case e.Overdue() && repeats:
 		return fmt.Sprintf("left once more, and it joins again without a restart; it may take only %s between polls", span(allowance(e.Client))), false
-	case expired(e) && repeats(expired): // kafkajs sends no heartbeats while it works
+	case expired && repeats: // kafkajs sends no heartbeats while it works
 		return fmt.Sprintf("was once more silent for %s and lost its session, although it keeps running", span(e.Time.Sub(e.Heard))), false
 	}
 	return "", false

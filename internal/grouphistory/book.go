@@ -83,9 +83,22 @@ func (l *Log) History(since time.Time) History {
 func (l *Log) Departure(memberID string) *Event {
 	memberID = CutName(memberID)
 	for _, e := range slices.Backward(l.events) {
-		overdue := e.Kind == Left && e.Reason == "" && e.Time.Sub(e.Joined).Milliseconds() >= int64(e.RebalanceTimeoutMs)
-		if memberID == "" && overdue || e.MemberID == memberID && (e.Kind == Left || e.Kind == Removed) {
+		if memberID == "" && e.Overdue() || e.MemberID == memberID && (e.Kind == Left || e.Kind == Removed) {
 			return e
+		}
+	}
+	return nil
+}
+
+// DropOut returns the event after which a client comes back by joining on this connection, or nil. The caller may set its CameBack.
+func (l *Log) DropOut(connection uint64, clientID string) *Event {
+	clientID = CutName(clientID)
+	for _, e := range slices.Backward(l.events) {
+		if connection != 0 && e.Connection == connection && e.ClientID == clientID && e.Cause != Replaced { // a static member replaces itself
+			if e.Overdue() || e.Cause == SessionExpired {
+				return e
+			}
+			break
 		}
 	}
 	return nil

@@ -2,7 +2,10 @@
 // know the protocols of groups, connections or clocks.
 package grouphistory
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // Kind says what has happened.
 type Kind string
@@ -53,6 +56,9 @@ type Stay struct {
 	Joined   time.Time `json:"joined,omitzero"`
 	Heard    time.Time `json:"last_heard,omitzero"`    // its last heartbeat, join or commit
 	Advanced time.Time `json:"last_progress,omitzero"` // its last commit that raised an offset
+	// Again means that the member's program had dropped out before it joined; see Event.CameBack.
+	Again      bool   `json:"again,omitempty"`
+	Connection uint64 `json:"-"` // on which it joined; 0: unknown
 }
 
 // Event is one thing that has happened to a group.
@@ -64,11 +70,22 @@ type Event struct {
 	Client
 	Stay // only for Left and Removed
 	// LateCommit means that the member tried to commit after it had left or was removed. So it was alive, and still at work.
-	LateCommit  bool  `json:"late_commit,omitempty"`
+	LateCommit bool `json:"late_commit,omitempty"`
+	// CameBack means that the member was Overdue or lost its session, and then joined on its old connection. So it has not restarted.
+	CameBack    bool  `json:"came_back,omitempty"`
 	Members     int   `json:"members"`                // after the request or timeout that caused the event
 	RebalanceMs int64 `json:"rebalance_ms,omitempty"` // for Stable: the time since the rebalance began
 	EmptyMs     int64 `json:"empty_ms,omitempty"`     // for Stable: the time without members before this rebalance
 }
+
+// Overdue reports whether a member has left without a reason, after more time than it may take between polls. That is all that shows of
+// the poll timer of librdkafka, and of any client outside of classic groups. But a program that ends looks the same.
+func (e Event) Overdue() bool {
+	return e.Kind == Left && e.Reason == "" && e.RebalanceTimeoutMs > 0 && e.Time.Sub(e.Joined).Milliseconds() >= int64(e.RebalanceTimeoutMs)
+}
+
+// SaysSlow reports whether a member has left with the words that the Java client has for its poll timer.
+func (e Event) SaysSlow() bool { return e.Kind == Left && strings.Contains(e.Reason, "poll timeout") }
 
 // History has the events of a group, the oldest first.
 type History struct {

@@ -3,7 +3,6 @@ package grouphistory
 import (
 	"cmp"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -22,7 +21,7 @@ func (e Event) Trouble() bool {
 	case SessionExpired, MissedRebalance, JoinTimedOut, GroupFull, TooLarge:
 		return true
 	}
-	return e.Kind == Left && (e.LateCommit || strings.Contains(e.Reason, "poll timeout")) // the words of the Java client
+	return e.Kind == Left && (e.LateCommit || e.CameBack || e.SaysSlow())
 }
 
 // Text tells the event without its member and its time. The client's words are quoted.
@@ -36,6 +35,12 @@ func (e Event) Text() string {
 	}
 	if e.LateCommit {
 		text += "; a later commit was refused"
+	}
+	if e.CameBack {
+		text += "; it came back without a restart"
+	}
+	if e.Overdue() && e.Trouble() {
+		text += "; probably it took more than " + span(int64(e.RebalanceTimeoutMs)) + " between polls (max.poll.interval.ms)"
 	}
 	return text
 }

@@ -25,7 +25,6 @@ type Conn struct {
 
 	mu   sync.Mutex
 	held map[deed]hold
-	left bool // it has left a group
 }
 
 type hold struct {

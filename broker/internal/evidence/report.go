@@ -74,7 +74,7 @@ func hideSigns(r *doctor.Report, rights private.Rights, user string) {
 		switch s.Act {
 		case doctor.Directed, doctor.Greeted, doctor.Lists, doctor.Arrives, doctor.Faulted:
 			return false
-		case doctor.SeeksGroup, doctor.Rejoins:
+		case doctor.SeeksGroup:
 			return !rights.May(acl.Describe, acl.Group(s.Name))
 		case doctor.Transacts, doctor.TakesOver, doctor.Fenced:
 			return !rights.May(acl.Describe, acl.TransactionalID(s.Name))
@@ -129,7 +129,7 @@ func (p Reporter) addGroups(r *doctor.Report, rights private.Rights) {
 		g := doctor.Group{Group: observed, Offsets: make(map[string]map[int32]doctor.Commit)}
 		g.Events = slices.DeleteFunc(g.Events, func(e grouphistory.Event) bool { return e.MemberID == "" || e.Kind == grouphistory.Rebalance })
 		for i, e := range g.Events {
-			if e.Reason != "" && !doctor.IsPollTimeout(e.Reason) {
+			if e.Reason != "" && !e.SaysSlow() {
 				g.Events[i].Reason = "another" // it can name topics
 			}
 		}

@@ -39,23 +39,7 @@ func (c *Conn) Answered(request kmsg.Request, response kmsg.Response, now time.T
 		}
 	case *kmsg.OffsetFetchResponse:
 		c.offsets(out, now)
-	case *kmsg.JoinGroupResponse:
-		c.member(request.(*kmsg.JoinGroupRequest).Group, false, now)
-	case *kmsg.HeartbeatResponse:
-		if out.ErrorCode == kerr.UnknownMemberID.Code {
-			c.member("", true, now)
-		}
-	case *kmsg.LeaveGroupResponse:
-		c.member("", true, now)
-	case *kmsg.ConsumerGroupHeartbeatResponse:
-		if in := request.(*kmsg.ConsumerGroupHeartbeatRequest); in.MemberEpoch <= 0 {
-			c.member(in.Group, in.MemberEpoch < 0, now)
-		}
-	case *kmsg.StreamsGroupHeartbeatResponse:
-		if in := request.(*kmsg.StreamsGroupHeartbeatRequest); in.MemberEpoch <= 0 {
-			c.member(in.Group, in.MemberEpoch < 0, now)
-		}
-	case *kmsg.ShareGroupHeartbeatResponse:
+	case *kmsg.JoinGroupResponse, *kmsg.HeartbeatResponse, *kmsg.ConsumerGroupHeartbeatResponse, *kmsg.StreamsGroupHeartbeatResponse, *kmsg.ShareGroupHeartbeatResponse:
 		c.arrives(now)
 	case *kmsg.InitProducerIDResponse:
 		in := request.(*kmsg.InitProducerIDRequest)
@@ -77,16 +61,6 @@ func (c *Conn) Answered(request kmsg.Request, response kmsg.Response, now time.T
 		in := request.(*kmsg.EndTxnRequest)
 		c.fenced(in.TransactionalID, in.ProducerEpoch, out.ErrorCode, now)
 	}
-}
-
-func (c *Conn) member(group string, leaves bool, now time.Time) {
-	c.arrives(now)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.left && !leaves {
-		c.tell(deed{act: doctor.Rejoins, name: group}, "", now)
-	}
-	c.left = leaves
 }
 
 func (c *Conn) metadata(out *kmsg.MetadataResponse, now time.Time) {
