@@ -9,6 +9,7 @@ import (
 	"blumfeld/broker/internal/faults"
 	"blumfeld/internal/doctor"
 	"blumfeld/internal/private"
+	"blumfeld/security/acl"
 )
 
 // KeepEvidence lets a broker remember what its clients do, and tell the doctor.
@@ -16,7 +17,7 @@ func (d *Deps) KeepEvidence() {
 	d.Evidence = &evidence.Ledger{NodeID: d.NodeID, Image: d.Partitions.Image}
 	d.Operations[private.ReportEvidence] = evidence.Reporter{
 		Ledger: d.Evidence, Set: d.Partitions, Groups: d.Groups, Now: d.Now,
-		UserOf: func(rights private.Rights) string { return rights.(*Access).client.Principal },
+		Caller: func(rights private.Rights) acl.Client { return rights.(*Access).client },
 	}.Serve
 }
 

@@ -16,6 +16,7 @@ func (j *judge) addresses() {
 			continue
 		}
 		works, fails := j.Detours[s.Detail]
+		fails = fails && (s.Near || len(j.about(Arrives, s.Name)) == 0) // the doctor can be outside of the applications' network
 		arrived := slices.ContainsFunc(j.about(Arrives, s.Name), func(o Sign) bool { return o.Client.Host == s.Client.Host })
 		if arrived || !j.knowsAll(Arrives) || !j.recent(s.Last) || -s.First < patience/2 {
 			continue
@@ -30,7 +31,7 @@ func (j *judge) addresses() {
 			f.Evidence, f.Remedy = f.Evidence+" It fails for this command too.", remedy+", such as "+works+"."
 		case s.Code == LoopbackAddress:
 			f.Evidence += " For this client, the address means its own machine or container."
-		case s.Act == Greeted || !s.Open || s.Count < 3:
+		case s.Act == Greeted || !s.Open || s.Count < 3 || s.Last-s.First > Moment(s.Count)*stillDoes: // an idle client also asks, but seldom
 			continue
 		}
 		told[s.Detail] = true

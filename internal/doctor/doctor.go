@@ -203,6 +203,10 @@ func (j *judge) knowsAll(acts ...Act) bool {
 	return !j.Partial
 }
 
+func (j *judge) seesAllReaders() bool {
+	return j.knowsAll(Reads) && !slices.ContainsFunc(j.Reports, func(r Report) bool { return r.OnlyOwn })
+}
+
 func (s Sign) goesOn() bool { return s.Open && -s.Last <= stillDoes }
 
 // alike ignores the host, because a container that starts again gets another one.
@@ -229,7 +233,8 @@ func count[N int | int64](n N, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// operand returns a name for a command line that the user may copy, or a placeholder if a shell could take it for more than a name.
+// operand returns a name for a command line that the user may copy, or a placeholder if a shell could take it for more than a name. No full
+// stop may follow: it would be a part of the name.
 func operand(name, placeholder string) string {
 	if name == "" || name[0] == '-' || strings.Trim(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") != "" {
 		return placeholder

@@ -47,6 +47,16 @@ func member(joined int, offset int64, at int) change {
 	}
 }
 
+// with edits the last sign of the first broker.
+func with(edit func(*Sign)) change {
+	return func(f *Facts) { edit(&f.Reports[0].Signs[len(f.Reports[0].Signs)-1]) }
+}
+
+// who edits the member.
+func who(edit func(*gh.Member)) change {
+	return func(f *Facts) { edit(&f.Reports[0].Groups[0].Members[0]) }
+}
+
 func log(l Log) change { return func(f *Facts) { f.Reports[1].Logs["orders"][0] = l } }
 
 func TestJudge(t *testing.T) {
@@ -61,6 +71,13 @@ func TestJudge(t *testing.T) {
 		f.Reports[1].Logs["orders"][0].Stable = 5
 	}
 	waits := sign(1, ReadsCommitted, "orders", 0, 9, 30, 1)
+	at := func(host string) change { return with(func(s *Sign) { s.Client.Host = host }) }
+	spare := func(topics ...string) change { return who(func(m *gh.Member) { m.Topics, m.Partitions = topics, nil }) }
+	second := func(l Log) change { return func(f *Facts) { l.Partition = 1; f.Reports[1].Logs["orders"][1] = l } }
+	busy := log(Log{Stable: 9000, End: 9000, Written: 9000, Marks: []Mark{{ago(200), 5000}, {ago(3), 8940}}})
+	java := with(func(s *Sign) { s.Client.Software = "apache-kafka-java" })
+	misses, seeks := sign(0, Misses, "prices", 0, 1, 12, 9), sign(0, SeeksGroup, "g", 0, 1, 12, 12)
+	idle, arrives := sign(0, Directed, "L", OtherAddress, 3, 600, 1), sign(0, Arrives, "L", 0, 1, 19, 19)
 	for _, c := range []struct {
 		name, want string // ! marks a problem, and ? a guess
 		changes    []change
@@ -90,18 +107,29 @@ func TestJudge(t *testing.T) {
 		{"catches up", "", []change{member(900, 5, 3)}},
 		{"a long batch", "stuck_consumer?", []change{member(900, 5, 30)}},
 		{"stuck", "!stuck_consumer?", []change{member(900, 5, 400)}},
+		{"a sink that commits hourly", "stuck_consumer?", []change{member(900, 5, 400), who(func(m *gh.Member) { m.ClientID = "connector-consumer-s3-0" })}},
+		{"a marker, then an open transaction", "", []change{member(900, 5, 400), log(Log{Stable: 6, End: 9, Written: 9, Marks: []Mark{{ago(500), 0}}})}},
+		{"perhaps aborted, then an open transaction", "stuck_consumer?", []change{member(900, 2, 400), log(Log{Stable: 6, End: 9, Written: 9, Marks: []Mark{{ago(500), 0}}})}},
 		{"just assigned", "", []change{member(8, 5, 400)}},
 		{"the first record for long", "", []change{member(900, 5, 400), log(Log{Stable: 9, End: 9, Written: 9, Marks: []Mark{{ago(500), 0}, {ago(2), 5}}})}},
 		{"only markers", "", []change{member(900, 5, 400), log(Log{Stable: 7, End: 7, Written: 5, Marks: []Mark{{ago(500), 0}}})}},
 		{"overtaken", "!overtaken_offsets", []change{member(900, 2, 400), log(Log{Start: 9, Stable: 9, End: 9})}},
+		{"its fetches are hidden", "overtaken_offsets", []change{member(900, 2, 400), log(Log{Start: 9, Stable: 9, End: 9}), func(f *Facts) { f.Reports[0].OnlyOwn = true }}},
 		{"begins at 0", "", []change{sign(1, Overtaken, "orders", 0, 1, 5, 5)}},
 
 		{"at the end", "started_at_end", []change{reads, asks}},
+		{"looks up its lag at a new leader", "", []change{reads, sign(1, AsksEnd, "orders", 0, 1, 12, 12)}},
 		{"at its commit", "", []change{reads, asks, sign(0, Resumes, "orders", 0, 1, 30, 5)}},
 		{"served by another broker", "", []change{reads, asks, sign(0, Receives, "orders", 0, 1, 20, 20)}},
 		{"nobody writes", "unwritten_topic", []change{reads, log(Log{})}},
-		{"nobody writes for a share group", "unwritten_topic", []change{member(30, 0, 30), log(Log{}), func(f *Facts) { f.Reports[0].Groups[0].Type = "share" }}},
+		{"has work in other topics", "", []change{reads, log(Log{}), member(900, 0, 5)}},
+		{"nobody writes for a share group", "unwritten_topic", []change{member(30, 0, 30), who(func(m *gh.Member) { m.Advanced = time.Time{} }), log(Log{}), func(f *Facts) { f.Reports[0].Groups[0].Type = "share" }}},
 		{"looks whether it exists", "", []change{sign(0, Misses, "ordres", 0, 1, 12, 9)}},
+		{"does not join without it", "!missing_topic?", []change{misses, seeks}},
+		{"Java's Admin looks for a topic and a group", "", []change{misses, java, seeks, java}},
+		{"its only topic", "!missing_topic", []change{member(900, 10, 5), spare("prices")}},
+		{"a spare member's second topic", "missing_topic", []change{member(900, 10, 5), spare("orders", "prices")}},
+		{"created while the doctor asks", "", []change{member(900, 10, 5), spare("orders"), func(f *Facts) { f.Topics = nil }}},
 		{"keeps asking", "missing_topic", []change{sign(0, Misses, "prices", 0, 9, 12, 1)}},
 		{"a typo", "!missing_topic", []change{sign(0, Misses, "ordres", 0, 9, 12, 1)}},
 		{"created since", "", []change{sign(0, Misses, "orders", 0, 9, 12, 1)}},
@@ -112,6 +140,10 @@ func TestJudge(t *testing.T) {
 		{"bootstraps in vain", "!unreachable_address?", []change{sign(0, Greeted, "L", LoopbackAddress, 5, 20, 1)}},
 		{"only lists", "", []change{sign(0, Greeted, "L", LoopbackAddress, 5, 20, 1), sign(0, Lists, "L", 0, 5, 20, 1)}},
 		{"a health check", "", []change{sign(0, Directed, "L", OtherAddress, 30, 200, 10)}},
+		{"an idle producer", "", []change{idle}},
+		{"retries", "unreachable_address?", []change{sign(0, Directed, "L", OtherAddress, 9, 20, 1)}},
+		{"the doctor is in another network", "unreachable_address", []change{detour, idle, arrives, at("other")}},
+		{"lost beside the doctor", "!unreachable_address?", []change{detour, idle, with(func(s *Sign) { s.Near = true }), arrives, at("other")}},
 		{"the doctor is lost", "!unreachable_address", []change{detour}},
 		{"only the doctor is lost", "unreachable_address", []change{detour, sign(1, Arrives, "L", 0, 1, 19, 19)}},
 
@@ -119,13 +151,20 @@ func TestJudge(t *testing.T) {
 		{"goes on well", "refused_records", []change{refused, sign(0, Writes, "orders", 1, 9, 60, 1)}},
 		{"repaired", "", []change{refused, sign(1, Writes, "orders", 1, 1, 20, 20)}},
 		{"a duel", "!fencing_producers", []change{takes, fenced, fencedAgain}},
+		{"a new pod each day", "", []change{
+			sign(0, TakesOver, "t", 0, 1, 172800, 172800), at("a"), sign(0, TakesOver, "t", 0, 1, 86400, 86400), at("b"), sign(0, TakesOver, "t", 0, 1, 2, 2),
+			sign(0, Fenced, "t", 1, 1, 86400, 86400), fencedAgain,
+		}},
 		{"one zombie", "", []change{takes, fenced, sign(1, Fenced, "t", 1, 1, 5, 5)}},
 		{"timeouts", "", []change{fenced, fencedAgain}},
 		{"forgotten", "!blocking_transaction", []change{open, waits, sign(1, Transacts, "t", 0, 1, 30, 30)}},
+		{"perhaps at work elsewhere", "blocking_transaction", []change{open, waits, sign(1, Transacts, "t", 0, 1, 30, 30), func(f *Facts) { f.Partial = true }}},
 		{"long, but at work", "blocking_transaction", []change{open, waits, sign(1, Transacts, "t", 0, 1, 30, 1)}},
 		{"a few one-shots", "", []change{sign(0, WritesOnce, "orders", 0, 12, 30, 1)}},
 		{"many, on two brokers", "short_lived_producers?", []change{sign(0, WritesOnce, "orders", 0, 12, 30, 1), sign(1, WritesOnce, "orders", 0, 12, 30, 1)}},
 		{"one burst", "", []change{log(Log{Stable: 5000, End: 5000, Written: 5000, Marks: []Mark{{ago(9), 0}}})}},
+		{"even, with a new leader", "", []change{busy, second(Log{Stable: 9000, End: 9000, Written: 9000, Marks: []Mark{{ago(10), 8800}}})}},
+		{"hot beside a trickle", "hot_partition", []change{busy, second(Log{Stable: 9000, End: 9000, Written: 9000, Marks: []Mark{{ago(0), 8999}}})}},
 		{"hot", "hot_partition", []change{log(Log{Stable: 5000, End: 5000, Written: 5000, Marks: []Mark{{ago(9), 0}, {ago(3), 3000}}})}},
 	} {
 		f := Facts{
@@ -146,6 +185,9 @@ func TestJudge(t *testing.T) {
 			}
 			if strings.HasPrefix(one.Text, "probably ") {
 				one.Kind += "?"
+			}
+			if strings.Contains(one.Remedy, "run: ") && strings.HasSuffix(one.Remedy, ".") {
+				t.Errorf("%s: who copies the command gets another name: %s", c.name, one.Remedy)
 			}
 			got = append(got, one.Kind)
 		}

@@ -113,6 +113,9 @@ const (
 	LoopbackAddress // for a client on another machine
 )
 
+// SeriesGap is the pause after which a sign counts from the beginning.
+const SeriesGap = 10 * time.Minute
+
 // Sign says that a client has done something, once or in a series.
 type Sign struct {
 	Act         Act
@@ -124,6 +127,7 @@ type Sign struct {
 	First, Last Moment
 	Newest      Moment // when a connection last did it for its first time
 	Altered     bool   `json:",omitempty"` // for Overtaken and Refused: the topic has other settings now
+	Near        bool   `json:",omitempty"` // the client is on the machine of who asks
 	Open        bool   // one of these connections still exists
 }
 

@@ -173,7 +173,8 @@ func (j *judge) stuck(g group, m grouphistory.Member) {
 				continue
 			}
 			// Some programs commit the last record instead of the next one. Before a marker, the records can be aborted ones.
-			since, harms = from, committed && lag > 1 && l.Written == l.End && -max(from, g.at(m.Advanced)) >= max(longestBatch, allowance(m.Client))
+			since, harms = from, committed && lag > 1 && l.Written == l.End && l.Stable == l.End && !isFramework(c) &&
+				-max(from, g.at(m.Advanced)) >= max(longestBatch, allowance(m.Client))
 			worst = Finding{
 				Kind: "stuck_consumer", Probably: true, Group: g.ID, Topic: topic, Text: fmt.Sprintf("the group %q is stuck in the topic %q", g.ID, topic),
 				Evidence: fmt.Sprintf("%v sends heartbeats and is %s behind in partition %d, but %s for %s.", c, count(lag, "record"), id, stands, span(-from)),
@@ -195,12 +196,13 @@ func (l Log) waiting(offset int64, from Moment) (int64, Moment) {
 	if i := slices.IndexFunc(l.Marks, func(m Mark) bool { return m.Offset >= offset }); i >= 0 {
 		written = l.Marks[i].At
 	}
-	return min(l.Written, l.Stable) - offset, max(from, written)
+	if l.Stable < l.Written {
+		l.Written = l.Stable - 1 // the last one before an open transaction can be a marker
+	}
+	return l.Written - offset, max(from, written)
 }
 
-func keepLonger(topic string) string {
-	return fmt.Sprintf("Read sooner, or raise retention.ms and retention.bytes with blumfeld topic alter %s.", operand(topic, "TOPIC"))
-}
+const keepLonger = "Read sooner, or raise retention.ms and retention.bytes with blumfeld topic alter."
 
 func (j *judge) overtakenGroup(g group) {
 	for _, topic := range slices.Sorted(maps.Keys(g.Offsets)) {
@@ -223,23 +225,23 @@ func (j *judge) overtakenGroup(g group) {
 		if s := (Sign{Client: c, Name: topic}); i >= 0 && j.also(s, Reads, Sign.goesOn) {
 			continue
 		}
-		j.add(i >= 0, c, Finding{
+		j.add(i >= 0 && j.seesAllReaders(), c, Finding{
 			Kind: "overtaken_offsets", Group: g.ID, Topic: topic, Text: fmt.Sprintf("records of the topic %q were deleted before the group %q committed them", topic, g.ID),
 			Evidence: fmt.Sprintf("It still needs the offsets %s.", verdict.Some(gaps)),
-			Remedy: fmt.Sprintf("%s To go on with what is left, stop the group and run: blumfeld group reset %s --topic %s --to earliest.",
-				keepLonger(topic), operand(g.ID, "GROUP"), operand(topic, "TOPIC")),
+			Remedy: fmt.Sprintf("%s To go on with what is left, stop the group and run: blumfeld group reset %s --topic %s --to earliest",
+				keepLonger, operand(g.ID, "GROUP"), operand(topic, "TOPIC")),
 		})
 	}
 }
 
-// groupOf returns the group in which a client reads a topic, or "".
-func (j *judge) groupOf(s Sign) string {
+// groupOf returns the group in which a client reads a topic, or "", and whether it has made progress there.
+func (j *judge) groupOf(s Sign) (id string, works bool) {
 	for _, g := range j.groups {
 		for _, m := range g.Members {
 			if m.ClientID == s.Client.ID && m.Host == s.Client.Host && (len(m.Partitions[s.Name]) > 0 || slices.Contains(m.Topics, s.Name)) {
-				return g.ID
+				return g.ID, !m.Advanced.IsZero()
 			}
 		}
 	}
-	return ""
+	return "", false
 }

@@ -59,7 +59,8 @@ func libraryOf(c Client) library {
 	return l
 }
 
-// isFramework recognises Kafka Streams and Connect. They commit only every 30 or 60 s, have spare members, and Streams stops without leaving.
+// isFramework recognises Kafka Streams and Connect. They have spare members, and commit nothing while they restore a state or fill a file.
+// Streams stops without leaving.
 func isFramework(c Client) bool {
 	return strings.Contains(c.ID, "-StreamThread-") || strings.HasPrefix(c.ID, "connector-")
 }

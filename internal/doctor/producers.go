@@ -28,13 +28,13 @@ func (j *judge) refusals() {
 		case nil:
 			continue
 		case kerr.MessageTooLarge, kerr.RecordListTooLarge:
-			remedy = fmt.Sprintf("Send smaller records and batches (%s), or raise max.message.bytes with blumfeld topic alter %s.", libraryOf(s.Client).maxSize, topic)
+			remedy = fmt.Sprintf("Send smaller records and batches (%s), or raise max.message.bytes with blumfeld topic alter.", libraryOf(s.Client).maxSize)
 		case kerr.InvalidRecord:
-			remedy = fmt.Sprintf("A compacted topic needs keys, and a topic that validates needs its schema. See blumfeld topic describe %s.", topic)
+			remedy = fmt.Sprintf("A compacted topic needs keys, and a topic that validates needs its schema. To see its settings, run: blumfeld topic describe %s", topic)
 		case kerr.InvalidTimestamp:
 			remedy = "Give timestamps in milliseconds, and check the producer's clock. The topic's limits are message.timestamp.before.max.ms and message.timestamp.after.max.ms."
 		case kerr.TopicAuthorizationFailed:
-			remedy = fmt.Sprintf("If this user should write there, run: blumfeld acl add %s write topic:%s.", operand(strings.TrimPrefix(s.Client.User, "User:"), "USER"), topic)
+			remedy = fmt.Sprintf("If this user should write there, run: blumfeld acl add %s write topic:%s", operand(strings.TrimPrefix(s.Client.User, "User:"), "USER"), topic)
 		case kerr.TransactionalIDAuthorizationFailed:
 			remedy = "The user needs the right Write on its transactional id. See blumfeld acl add."
 		}
@@ -53,13 +53,17 @@ func (j *judge) refusals() {
 // duels finds producers that take an id from each other. One restart, even beside a zombie, fences only one epoch.
 func (j *judge) duels() {
 	for _, s := range slices.CompactFunc(slices.Clone(j.signs[TakesOver]), func(a, b Sign) bool { return a.Name == b.Name }) {
+		s = j.about(TakesOver, s.Name)[0]
 		times, first, last := 0, s.First, s.Last
 		var rivals []string
 		for _, o := range j.about(TakesOver, s.Name) {
-			times, first, last, rivals = times+o.Count, min(first, o.First), max(last, o.Last), append(rivals, o.Client.String())
+			if first-o.Last > SeriesGap { // an earlier deployment
+				break
+			}
+			times, first, rivals = times+o.Count, min(first, o.First), append(rivals, o.Client.String())
 		}
 		fenced := j.about(Fenced, s.Name)
-		if times < 3 || !slices.ContainsFunc(fenced, func(o Sign) bool { return o.Code != fenced[0].Code }) || !j.recent(fenced[0].Last) ||
+		if times < 3 || !slices.ContainsFunc(fenced, func(o Sign) bool { return o.Code != fenced[0].Code && o.Last >= first }) || !j.recent(fenced[0].Last) ||
 			slices.ContainsFunc(j.about(Transacts, s.Name), func(o Sign) bool { return o.Last >= calm(first, last, times) }) {
 			continue
 		}
@@ -83,7 +87,7 @@ func (j *judge) transactions() {
 		who, silent := fmt.Sprintf("The producer %d", t.ProducerID), false
 		if signs := j.about(Transacts, t.ID); len(signs) > 0 {
 			c = signs[0].Client
-			who, silent = c.String(), -signs[0].Last >= standing && !(isFramework(c) && signs[0].Open)
+			who, silent = c.String(), -signs[0].Last >= standing && j.knowsAll(Transacts) && !(isFramework(c) && signs[0].Open)
 		}
 		var places []string
 		var topic, waits string
@@ -104,7 +108,7 @@ func (j *judge) transactions() {
 		j.blame(silent && waits != "", c, -age, Finding{
 			Kind: "blocking_transaction", TransactionalID: t.ID, Topic: topic, Text: fmt.Sprintf("the open transaction %q blocks read_committed consumers", t.ID),
 			Evidence: fmt.Sprintf("%s began it %s ago, so they stop at %s.%s", who, span(age), verdict.Some(places), waits),
-			Remedy: fmt.Sprintf("Commit or abort on every path, or lower %s from %s. To end it now, run: blumfeld cluster transactions abort %s.",
+			Remedy: fmt.Sprintf("Commit or abort on every path, or lower %s from %s. To end it now, run: blumfeld cluster transactions abort %s",
 				libraryOf(c).txnTimeout, span(t.Timeout), operand(t.ID, "ID")),
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"blumfeld/admin"
 	"blumfeld/internal/spelling"
 )
 
@@ -23,6 +24,12 @@ func (j *judge) logsOf(topic string) (logs []Log) {
 		logs = append(logs, l)
 	}
 	return logs
+}
+
+// exists also knows a topic that is newer than the list of topics.
+func (j *judge) exists(topic string) bool {
+	_, led := j.logs[admin.Place{Topic: topic}]
+	return led || j.topics[topic] != nil
 }
 
 func everWritten(logs []Log) bool {
@@ -60,11 +67,11 @@ func siblings(a, b string) bool {
 }
 
 func (j *judge) missingTopics() {
-	tell := func(c Client, topic, group string, waited time.Duration, problem bool) {
+	tell := func(c Client, topic, group string, waited time.Duration, problem, guess bool) {
 		f := Finding{
-			Kind: "missing_topic", Group: group, Topic: topic, Text: fmt.Sprintf("a client waits for the topic %q, which does not exist", topic),
+			Kind: "missing_topic", Probably: guess, Group: group, Topic: topic, Text: fmt.Sprintf("a client waits for the topic %q, which does not exist", topic),
 			Evidence: fmt.Sprintf("%v has asked for it for %s.", c, span(waited)),
-			Remedy:   fmt.Sprintf("Correct the name, or run: blumfeld topic create %s.", operand(topic, "TOPIC")),
+			Remedy:   fmt.Sprintf("Correct the name, or run: blumfeld topic create %s", operand(topic, "TOPIC")),
 		}
 		if similar := j.similarTo(topic); similar != "" {
 			problem, f.Remedy = true, fmt.Sprintf("Did you mean %q? %s", similar, f.Remedy)
@@ -74,26 +81,27 @@ func (j *judge) missingTopics() {
 	subscribed := make(map[string]bool)
 	for _, g := range j.groups {
 		for _, m := range g.Members {
+			starves := len(m.Partitions) == 0 && !m.Opaque && !slices.ContainsFunc(m.Topics, j.exists)
 			for _, topic := range m.Topics {
-				if waited := -max(g.at(m.Joined), g.at(g.Since)); j.topics[topic] == nil && waited >= patience && -g.at(m.Heard) <= stillDoes {
+				if waited := -max(g.at(m.Joined), g.at(g.Since)); !j.exists(topic) && waited >= patience && -g.at(m.Heard) <= stillDoes {
 					subscribed[topic] = true
-					tell(clientOf(m.Client), topic, g.ID, waited, len(m.Partitions) == 0)
+					tell(clientOf(m.Client), topic, g.ID, waited, starves, false)
 				}
 			}
 		}
 	}
 	for _, s := range j.signs[Misses] {
-		if j.topics[s.Name] != nil || subscribed[s.Name] || !s.Open || -s.First < patience {
+		if j.exists(s.Name) || subscribed[s.Name] || !s.Open || -s.First < patience {
 			continue
 		}
 		// Some consumers do not join without a topic, and ask only every five minutes. Other clients may just have looked whether it exists.
 		i := slices.IndexFunc(j.signs[SeeksGroup], func(o Sign) bool {
 			return o.Client == s.Client && (o.Newest-s.First).Abs() < patience && !slices.ContainsFunc(j.groups, func(g group) bool { return g.ID == o.Name && len(g.Members) > 0 })
 		})
-		if i >= 0 && -s.Last < 6*time.Minute {
-			tell(s.Client, s.Name, j.signs[SeeksGroup][i].Name, -s.First, true)
+		if i >= 0 && -s.Last < 6*time.Minute && libraryOf(s.Client).name != "java" { // Java's consumer joins, so this is its Admin
+			tell(s.Client, s.Name, j.signs[SeeksGroup][i].Name, -s.First, true, s.Count < 3)
 		} else if s.goesOn() && s.Count >= 3 {
-			tell(s.Client, s.Name, "", -s.First, false)
+			tell(s.Client, s.Name, "", -s.First, false, false)
 		}
 	}
 }
@@ -111,23 +119,26 @@ func (j *judge) emptyHanded() {
 		}
 		waits := fmt.Sprintf("%v has fetched for %s", s.Client, span(-s.First))
 		inThisRun := func(o Sign) bool { return o.Open || o.Last >= s.First }
-		asked := func(o Sign) bool { return o.Last >= s.First-patience }
+		asked := func(o Sign) bool { return o.Last >= s.First-patience && o.First <= s.First+time.Second } // later it asks for its lag
+		group, works := j.groupOf(s)
 		switch {
 		case !everWritten(logs):
 			f := Finding{
-				Kind: "unwritten_topic", Group: j.groupOf(s), Topic: s.Name, Text: fmt.Sprintf("a consumer waits for the topic %q, which nobody writes", s.Name),
+				Kind: "unwritten_topic", Group: group, Topic: s.Name, Text: fmt.Sprintf("a consumer waits for the topic %q, which nobody writes", s.Name),
 				Evidence: waits + ", and the topic has never had a record.", Remedy: "Start the producer, or compare the names of the topic in both programs.",
 			}
 			if similar := j.similarTo(s.Name); everWritten(j.logsOf(similar)) {
 				f.Remedy = fmt.Sprintf("Did you mean %q, which has records? %s", similar, f.Remedy)
-				if f.Probably = j.knowsAll(Reads) && !j.Reports[0].OnlyOwn && !slices.ContainsFunc(j.about(Reads, similar), Sign.goesOn); f.Probably {
+				if f.Probably = j.seesAllReaders() && !slices.ContainsFunc(j.about(Reads, similar), Sign.goesOn); f.Probably {
 					f.Text = fmt.Sprintf("a consumer waits for the wrong topic: nobody writes %q, and nobody reads %q", s.Name, similar)
 				}
+			} else if works {
+				continue // a topic for retries, or one that a pattern matches
 			}
 			j.add(f.Probably, s.Client, f)
 		case records > 0 && j.knowsAll(Receives, Resumes) && j.also(s, AsksEnd, asked) && !j.also(s, Receives, inThisRun) && !j.also(s, Resumes, inThisRun):
 			j.add(false, s.Client, Finding{
-				Kind: "started_at_end", Group: j.groupOf(s), Topic: s.Name, Text: fmt.Sprintf("a consumer gets nothing, because it began at the end of the topic %q", s.Name),
+				Kind: "started_at_end", Group: group, Topic: s.Name, Text: fmt.Sprintf("a consumer gets nothing, because it began at the end of the topic %q", s.Name),
 				Evidence: fmt.Sprintf("%s without a result. The topic has %s from before.", waits, count(records, "record")),
 				Remedy:   fmt.Sprintf("To read them, set %s. If its group has committed since, see blumfeld group reset.", libraryOf(s.Client).earliest),
 			})
@@ -139,29 +150,47 @@ func (j *judge) overtakenReaders() {
 	for _, s := range j.signs[Overtaken] {
 		// Without an earlier position, an offset like 0 only means "from the start".
 		if j.recent(s.Last) && !s.Altered && j.topics[s.Name] != nil && (s.Code == 1 || j.also(s, Resumes, func(o Sign) bool { return o.First <= s.Last })) {
+			group, _ := j.groupOf(s)
 			j.add(true, s.Client, Finding{
-				Kind: "overtaken_offsets", Group: j.groupOf(s), Topic: s.Name, Text: fmt.Sprintf("records of the topic %q were deleted before a consumer read them", s.Name),
+				Kind: "overtaken_offsets", Group: group, Topic: s.Name, Text: fmt.Sprintf("records of the topic %q were deleted before a consumer read them", s.Name),
 				Evidence: fmt.Sprintf("%s ago, %v asked for %s.", span(-s.Last), s.Client, s.Detail),
-				Remedy:   fmt.Sprintf("%s With %s, it skips only what is gone.", keepLonger(s.Name), libraryOf(s.Client).earliest),
+				Remedy:   fmt.Sprintf("%s With %s, it skips only what is gone.", keepLonger, libraryOf(s.Client).earliest),
 			})
 		}
 	}
+}
+
+// atMost estimates how many records have come since a moment. The marks can begin later: at a new leader, or because old ones are sparse.
+func (l Log) atMost(since Moment) int64 {
+	var before int64
+	for _, m := range l.Marks {
+		if m.At >= since {
+			return min(l.Written-before, int64(float64(l.Written-m.Offset)*float64(since)/float64(min(m.At, -time.Second))))
+		}
+		before = m.Offset
+	}
+	return 0
 }
 
 func (j *judge) hotPartitions() {
 	const enough, percent = 1000, 80
 	for _, t := range j.Topics {
 		var hot Log
-		var most, all int64
-		for _, l := range j.logsOf(t.Name) {
+		var most, all, estimate int64
+		var since Moment
+		logs := j.logsOf(t.Name)
+		for _, l := range logs {
 			if i := slices.IndexFunc(l.Marks, func(m Mark) bool { return j.recent(m.At) }); i >= 0 {
 				n := l.Written - l.Marks[i].Offset
 				if all += n; n > most && i < len(l.Marks)-1 { // producers send one burst to one partition on purpose
-					hot, most = l, n
+					hot, most, since = l, n, l.Marks[i].At
 				}
 			}
 		}
-		if len(t.Partitions) > 1 && most >= enough && 100*most >= percent*all {
+		for _, l := range logs {
+			estimate += l.atMost(since)
+		}
+		if len(t.Partitions) > 1 && most >= enough && 100*most >= percent*max(all, estimate) {
 			j.add(false, Client{}, Finding{
 				Kind: "hot_partition", Topic: t.Name, Text: fmt.Sprintf("one partition of the topic %q gets most of its records", t.Name),
 				Evidence: fmt.Sprintf("Partition %d got %d of the last %d records, although there are %d partitions.", hot.Partition, most, all, len(t.Partitions)),

@@ -67,11 +67,15 @@ func (c *Conn) does(d deed, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h, held := c.held[d]
-	// A connection that cannot tell all that it receives must not seem to read in vain.
-	if full := len(c.held) == maxHeld; held && now.Sub(h.told) < time.Second || full && (!held || d.act == doctor.Reads) {
-		return
+	switch full := len(c.held) == maxHeld; {
+	case held && now.Sub(h.told) < time.Second:
+	case full && d.act == doctor.Reads: // it cannot tell all that it receives, so it must not seem to read in vain
+		c.ledger.mu.Lock()
+		defer c.ledger.mu.Unlock()
+		c.ledger.dropped[d.act] = now
+	case held || !full:
+		c.tell(d, "", now)
 	}
-	c.tell(d, "", now)
 }
 
 // event notes what counts each time. It returns how many open connections have done it.

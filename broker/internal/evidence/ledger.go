@@ -17,8 +17,6 @@ const (
 	maxSigns = 512 // of each act, so that a flood of one does not displace the others
 	maxText  = 128
 	maxName  = 255
-	// seriesGap is the pause after which a sign counts from the beginning.
-	seriesGap = 10 * time.Minute
 )
 
 // owns is the act of having initialized a transactional id. It has no client, and is not reported.
@@ -67,7 +65,7 @@ func (l *Ledger) add(k key, now time.Time) *sign {
 		l.signs[k.act][k] = s
 	}
 	s.settings = l.settings(k.deed)
-	gap := seriesGap
+	gap := doctor.SeriesGap
 	switch {
 	case k.act == doctor.WritesOnce:
 		gap = 30 * time.Second
@@ -110,7 +108,7 @@ func (l *Ledger) makeRoom(act doctor.Act, now time.Time) {
 		}
 	}
 	delete(l.signs[act], victim)
-	if worst.open > 0 || now.Sub(worst.last) < seriesGap {
+	if worst.open > 0 || now.Sub(worst.last) < doctor.SeriesGap {
 		l.dropped[act] = now
 	}
 }

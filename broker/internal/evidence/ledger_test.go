@@ -62,6 +62,17 @@ func TestForget(t *testing.T) {
 	}
 }
 
+func TestReaderOfManyTopics(t *testing.T) {
+	l := new(Ledger)
+	c := l.Open(doctor.Client{ID: "mirror"}, "L", "")
+	for i := range maxHeld + 1 {
+		c.Reads(strconv.Itoa(i), false, time.Unix(1, 0))
+	}
+	if _, ok := signsOf(l).Dropped[doctor.Reads]; !ok {
+		t.Error("the doctor would think that nobody reads the last topic")
+	}
+}
+
 func TestAddresses(t *testing.T) {
 	const fits = -1
 	for _, c := range []struct {

@@ -25,7 +25,7 @@ type Reporter struct {
 	Ledger *Ledger
 	Set    *replica.Set
 	Groups *group.Coordinator
-	UserOf func(private.Rights) string
+	Caller func(private.Rights) acl.Client
 	Now    func() time.Time
 }
 
@@ -38,7 +38,11 @@ func (p Reporter) Serve(_ context.Context, c private.Call, rights private.Rights
 	r := &doctor.Report{Node: p.Ledger.NodeID, Now: p.Now()}
 	if !q.OnlyNode {
 		p.Ledger.addSigns(r)
-		hideSigns(r, rights, p.UserOf(rights))
+		caller := p.Caller(rights)
+		hideSigns(r, rights, caller.Principal)
+		for i, s := range r.Signs {
+			r.Signs[i].Near = s.Client.Host == caller.Host || isLoopback(caller.Host) && isLoopback(s.Client.Host)
+		}
 		p.addLogs(r, rights) // before the offsets, which could otherwise seem overtaken
 		p.addGroups(r, rights)
 	}
