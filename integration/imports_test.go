@@ -320,7 +320,7 @@ var allowedInTests = map[string][]string{
 
 	"integration/cluster/bubble": {"admin", "cli", "cli/call", "cli/terminal", "internal/fault", "broker/health", "broker/join", "broker/peer", "controller/metadata", "integration/members", "integration/rawclient", "internal/atomicfile", "internal/private", "internal/verdict", "internal/verdict/survey", "internal/version", "protocol", "protocol/batch", "security/certs"},
 	"integration/secure":         {"broker/console", "integration/cluster", "integration/cluster/bubble", "integration/rawclient", "protocol", "security/certs"},
-	"integration/commands":       {"admin", "cli", "cli/call", "cli/kafkatools", "cli/terminal", "integration/cluster", "integration/cluster/bubble", "integration/kafkatest", "integration/process", "internal/verdict", "logstore/vfs", "protocol/batch", "security/certs"}, // a hanging transaction needs a batch that no client would send
+	"integration/commands":       {"admin", "cli", "cli/call", "cli/kafkatools", "cli/terminal", "integration/cluster", "integration/cluster/bubble", "integration/kafkatest", "integration/process", "internal/doctor", "internal/doctor/examine", "internal/verdict", "logstore/vfs", "protocol/batch", "security/certs"}, // a hanging transaction needs a batch that no client would send
 
 	// The tests start voters: nodes that store the metadata.
 	"controller/etcd/remote": {"controller/etcd", "controller/store/storetest"},

@@ -100,5 +100,6 @@ func (d *Deps) admitCall(r Request, c private.Call) (Access, error) {
 		p.adopt(&r)
 	}
 	r.Access, r.call = d.AccessOf(r.Identity, r.ClientHost), &c
+	r.Access.client = acl.Client{Principal: r.Principal, Host: r.ClientHost} // also without an authorizer
 	return r.Access, op.allowed(d, &r)
 }

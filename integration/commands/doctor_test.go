@@ -15,9 +15,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/cli/call"
 	"blumfeld/integration/wait"
+	"blumfeld/internal/doctor"
+	"blumfeld/internal/doctor/examine"
 )
 
 // diagnoses checks all findings, sorted, like "!problem advice".
@@ -102,6 +105,25 @@ func TestDoctorOnConsumers(t *testing.T) {
 	})
 }
 
+func TestDoctorOnAMemberWithoutReasons(t *testing.T) {
+	eachOwn(t, func(t *testing.T, c *target) {
+		topic, client := c.recordsTopic("orders", 1), c.client()
+		for _, want := range []string{"", "!slow_consumer"} {
+			for _, epoch := range []int32{0, -1} {
+				in := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+				in.Group, in.MemberID, in.MemberEpoch, in.RebalanceTimeoutMillis = "billing", "m", epoch, 2000
+				in.SubscribedTopicNames, in.Topics = []string{topic}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+				if out, err := in.RequestWith(t.Context(), client); err != nil || out.ErrorCode != 0 {
+					t.Fatal(out, err)
+				}
+				wait.Pass(3 * time.Second)
+			}
+			c.diagnoses(want)
+		}
+		c.do("group describe billing").want(0, "came back without a restart; probably it took more than 2s between polls")
+	})
+}
+
 func TestDoctorOnProducers(t *testing.T) {
 	eachOwn(t, func(t *testing.T, c *target) {
 		orders, prices := c.recordsTopic("orders", 3), c.recordsTopic("prices", 1, "cleanup.policy=compact")
@@ -173,6 +195,11 @@ func TestDoctorBehindAWrongAddress(t *testing.T) {
 		c.polling("lost", topic)
 		wait.Pass(6 * time.Second)
 		c.diagnoses("!unreachable_address").want(call.Unwell, `"client":"lost"`)
+		seed := c.client().SeedBrokers()[0]
+		r, err := examine.Broker(func(in kmsg.Request) (kmsg.Response, error) { return seed.Request(t.Context(), in) }, doctor.Question{})
+		if err != nil || !r.Signs[0].Near {
+			t.Errorf("the client is not on the doctor's machine: %+v, %v", r.Signs, err)
+		}
 	}, "listeners=PLAINTEXT://HOST:9092,OUTSIDE://HOST:9094", "advertised.listeners=PLAINTEXT://HOST:9092,OUTSIDE://kafka.invalid:9094",
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OUTSIDE:PLAINTEXT")
 }
