@@ -33,7 +33,7 @@ func cases() map[string]testCase {
 	smoke := func(guarantee string, killed bool) func(context.Context, *scenario) error {
 		return func(ctx context.Context, s *scenario) error { return smokeTest(ctx, s, guarantee, killed) }
 	}
-	return map[string]testCase{
+	return withChaos(map[string]testCase{
 		"streams/smoke-test/at-least-once":         {own: shortTimeouts(), run: smoke(atLeastOnce, false)},
 		"streams/smoke-test/exactly-once":          {own: shortTimeouts(), run: smoke(exactlyOnce, true)},
 		"streams/word-count/kafka-demo":            {run: wordCountDemo},
@@ -63,7 +63,7 @@ func cases() map[string]testCase {
 		"streams/broker-killed/exactly-once":       {own: shortTimeouts(), run: brokerKilledExactlyOnce},
 		"streams/one-of-three-killed/exactly-once": {own: shortTimeouts(), cluster: true, run: oneOfThreeKilled},
 		"streams/zombie/exactly-once":              {own: shortTimeouts(), run: zombie},
-	}
+	})
 }
 
 // settings returns the StreamsConfig for an instance of the case's application. Each pair is key=value and replaces a

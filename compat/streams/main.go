@@ -10,7 +10,7 @@
 // This command owns the cases: their input, the kills of processes, and their expected
 // output. It must not depend on the kind of broker that it tests: it uses only the Kafka
 // protocol. A case that kills a broker starts a separate broker: a Blumfeld, or an Apache
-// Kafka if BROKER=kafka is set.
+// Kafka if BROKER=kafka is set. Only the cases with --chaos need a Blumfeld.
 package main
 
 import (
@@ -121,6 +121,9 @@ func chosen(r *report.Report, quick bool) ([]string, error) {
 			continue
 		}
 		listed = append(listed, name)
+		if strings.HasPrefix(name, chaosPrefix) && os.Getenv("BROKER") == "kafka" {
+			continue
+		}
 		if !quick || !strings.Contains(mark, "slow") {
 			names = append(names, name)
 		}

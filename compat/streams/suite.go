@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"blumfeld/compat/broker"
+	"blumfeld/integration/process"
 )
 
 // suite holds the things that all cases share.
@@ -33,6 +34,7 @@ type scenario struct {
 	stop  []func() error
 	// streamsGroup is set if the applications use the protocol of KIP-1071.
 	streamsGroup bool
+	chaotic      *process.Nodes // the brokers of a case with --chaos
 }
 
 // testCase is one case. The field `own` has the properties of a broker that only this case uses. If `own` is nil, the case
@@ -76,6 +78,9 @@ func (s *suite) run(ctx context.Context, name string, c testCase) (err error) {
 func (s *scenario) address() string {
 	if s.own != nil {
 		return s.own.Addr()
+	}
+	if s.chaotic != nil {
+		return strings.Join(s.chaotic.Addrs(), ",")
 	}
 	return s.addr
 }
