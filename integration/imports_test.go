@@ -187,6 +187,7 @@ var allowed = map[string][]string{
 	"compat/import":         {"admin", "compat/broker", "compat/kafka", "compat/report", "integration/process"},
 	"compat/diagnosis":      {},
 	"compat/doctor":         {"compat/broker", "compat/diagnosis", "compat/report", "integration/process", "internal/backoff"},
+	"compat/faults":         {"compat/report", "integration/process", "internal/backoff"},
 	"compat/helm":           {},
 	"compat/jsonschema":     {"compat/report", "schema/codec", "schema/jsonschema"}, // the official test suite calls the validator directly
 	"compat/kafka":          {},
