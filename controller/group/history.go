@@ -73,6 +73,13 @@ func (s *core) record(g *group, events []grouphistory.Event) {
 			continue // usually the group has only prepared its own topics or states
 		case e.Cause == grouphistory.Rejoined && p.phase == settled && p.topics != s.hashTopics(g):
 			e.Cause = grouphistory.TopicsChanged
+		case e.Cause == grouphistory.Replaced && s.connection != 0 && p.stays[e.MemberID] != nil && p.stays[e.MemberID].Connection == s.connection:
+			// It is the same process. In a classic group, a static member leaves without a word.
+			if last := p.log.Departure(e.MemberID); last != nil && last.Cause == grouphistory.WillReturn {
+				delete(p.stays, e.MemberID)
+				continue
+			}
+			e.Kind, e.Cause = grouphistory.Left, ""
 		case e.Kind == grouphistory.Joined:
 			out := p.log.DropOut(s.connection, e.ClientID)
 			if out != nil {

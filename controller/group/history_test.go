@@ -226,7 +226,7 @@ func TestLateCommitWithoutMemberID(t *testing.T) {
 }
 
 func TestSlowMemberWithoutAReasonIsLogged(t *testing.T) {
-	eachActor(t, "classic mixed consumer streams static-consumer static-streams", func(t *testing.T, a *actor) {
+	eachActor(t, committingActors, func(t *testing.T, a *actor) {
 		for _, round := range []struct {
 			name       string
 			beats      int
@@ -241,10 +241,10 @@ func TestSlowMemberWithoutAReasonIsLogged(t *testing.T) {
 			if a.epoch = -1; a.instance != nil {
 				a.epoch = -2
 			}
-			if a.isClassic() {
-				await(t, a.c.Leave(LeaveRequest{"g", []LeavingMember{{MemberID: a.id}}}))
-			} else {
+			if !a.isClassic() {
 				wantError(t, "leave", a.beat(), nil)
+			} else if a.instance == nil {
+				await(t, a.c.Leave(LeaveRequest{"g", []LeavingMember{{MemberID: a.id}}}))
 			}
 			a.connection = round.connection
 			if a.join(); strings.Count(a.warnings.String(), "without a restart; probably it took more than") != round.warnings {
@@ -264,6 +264,7 @@ func TestHistoryOfStaticMembers(t *testing.T) {
 			wantError(t, "leave", a.beat(), nil)
 			a.wantEvents("left:will_return $")
 		}
+		a.connection++
 		a.join()
 		if a.wantEvents("removed:replaced joined"); a.protocol != "streams" {
 			await(t, a.c.Leave(LeaveRequest{"g", []LeavingMember{{InstanceID: a.instance}}}))

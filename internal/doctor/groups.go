@@ -239,7 +239,9 @@ func (j *judge) groupOf(s Sign) (id string, works bool) {
 	for _, g := range j.groups {
 		for _, m := range g.Members {
 			if m.ClientID == s.Client.ID && m.Host == s.Client.Host && (len(m.Partitions[s.Name]) > 0 || slices.Contains(m.Topics, s.Name)) {
-				return g.ID, !m.Advanced.IsZero()
+				return g.ID, !m.Advanced.IsZero() || slices.ContainsFunc(slices.Collect(maps.Keys(m.Partitions)), func(topic string) bool {
+					return topic != s.Name && len(g.Offsets[topic]) > 0 // a new coordinator has seen no progress yet
+				})
 			}
 		}
 	}

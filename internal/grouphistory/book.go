@@ -94,7 +94,7 @@ func (l *Log) Departure(memberID string) *Event {
 func (l *Log) DropOut(connection uint64, clientID string) *Event {
 	clientID = CutName(clientID)
 	for _, e := range slices.Backward(l.events) {
-		if connection != 0 && e.Connection == connection && e.ClientID == clientID && e.Cause != Replaced { // a static member replaces itself
+		if connection != 0 && e.Connection == connection && e.ClientID == clientID {
 			if e.Overdue() || e.Cause == SessionExpired {
 				return e
 			}

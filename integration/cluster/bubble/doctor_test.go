@@ -3,6 +3,7 @@
 package bubble
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -36,6 +37,28 @@ func TestDoctorBlamesNobodyForFaults(t *testing.T) {
 		wait.Pass(15 * time.Second) // its session expires
 		c.doctor("exit 0", `"problems":[],"advice":[]`, "what fault rules may have caused")
 		c.fault("clear", 0)
+	})
+}
+
+func TestDoctorIsSilentThroughFailovers(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := startFaulty(newNodes(t, "offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2"), nil)
+		c.CreateTopicOn(c.Admin, topic+"-retries", []int32{2, 3, 1})
+		writer, reader := c.producer(kgo.TransactionalID("shop")), c.reader(kgo.ConsumerGroup("billing"), kgo.ConsumeRegex())
+		for i := range 3 {
+			c.Check(writer.BeginTransaction())
+			c.Produce(writer, topic, "paid")
+			c.Check(writer.EndTransaction(t.Context(), kgo.TryCommit))
+			r := reader.PollFetches(t.Context()).Records()
+			c.Check(reader.CommitRecords(t.Context(), r...)) // the marker stays as lag
+			c.Kill(i)
+			wait.Pass(5 * time.Second)
+			c.Start(i)
+			idle, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+			reader.PollFetches(idle)
+			cancel()
+			c.doctor(`"problems":[],"advice":[]`)
+		}
 	})
 }
 
