@@ -122,3 +122,15 @@ func TestMetadataAuthorizedOperations(t *testing.T) {
 		}
 	}
 }
+
+// The logs of a deleted topic go before the image without it is published. Meanwhile the cluster must not look ill.
+func TestMetadataDuringADeletion(t *testing.T) {
+	f := newFixture(t)
+	topic := f.topic("a", 1)
+	before := f.Deps.Partitions.Image()
+	deleted := ask[*kmsg.DeleteTopicsResponse](f, &kmsg.DeleteTopicsRequest{Version: 5, TopicNames: []string{"a"}, TimeoutMillis: 60_000})
+	equal(t, "the deletion's error", deleted.Topics[0].ErrorCode, 0)
+	if p := describeTopic(f.Deps, f.request(metadataOf(12)), before, topic).Partitions[0]; p.Leader < 0 || len(p.OfflineReplicas) > 0 {
+		t.Errorf("got %+v, want the partition as it was", p)
+	}
+}

@@ -27,7 +27,8 @@ func reachOf(d *Deps, r *Request, image *metadata.Image, t *metadata.Topic, part
 		if !reachable(d, r, image, id) {
 			at.offline = append(at.offline, id)
 		} else if id == d.NodeID {
-			if _, err := d.Partitions.Get(t.Name, int32(partition)); err != nil || d.disowns(id) {
+			// An unknown partition has not failed: a newer image has deleted its topic.
+			if _, err := d.Partitions.Get(t.Name, int32(partition)); err != nil && err != kerr.UnknownTopicOrPartition || d.disowns(id) {
 				at.offline = append(at.offline, id)
 			}
 		}
