@@ -20,6 +20,7 @@ import (
 	"blumfeld/broker/network"
 	"blumfeld/broker/settings"
 	"blumfeld/controller/store"
+	"blumfeld/internal/bucket"
 	"blumfeld/logstore/vfs"
 )
 
@@ -67,6 +68,7 @@ type Config struct {
 	Now          func() time.Time
 	FS           vfs.FS          // file system of the log directories; nil for the operating system's
 	Network      network.Network // nil for the operating system's
+	Bucket       bucket.Store    // nil for the one that blumfeld.tier names
 	// ClusterID is the id of a new cluster. If it is empty, a new cluster gets a random id.
 	ClusterID string
 	// Container is true if the broker runs in a container. Clients can then connect through published ports.

@@ -30,6 +30,7 @@ const manyPartitions = 1000
 // startBroker starts the remaining parts of a node with the role broker.
 func (n *node) startBroker(ctx context.Context) (Started, error) {
 	v, live := n.Values, settings.NewLive(n.Values, n.controller.Image)
+	n.bucket = n.openBucket()
 	p := n.newPartitions(live)
 	n.parts.push(n.cluster.Stop)
 	n.parts.push(p.replication.Close)
@@ -42,6 +43,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	site.checkAnnounced(ctx, n.Network, n.Logger)
 	deps := n.brokerDeps(brokers, p, c)
 	schemas := n.addRegistry(deps, brokers)
+	n.addTier(deps, live)
 	mender := n.addMender(deps, live)
 	n.certificates.Apply(live.Apply(n.controller.Image())) // the pages must know which listeners ask for certificates
 	s := n.newServer(deps, func(s *server.Server) http.Handler {
@@ -64,7 +66,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	if err := c.Start(ctx); err != nil {
 		return Started{}, err
 	}
-	n.parts.push(follow(n.controller, configure, n.whileRegistered(p.apply), brokers.Apply, n.whileRegistered(c.Apply), n.stopIfRemoved))
+	n.parts.push(follow(n.controller, configure, n.whileRegistered(p.apply), brokers.Apply, n.whileRegistered(c.Apply), n.whileRegistered(n.keeper.Apply), n.stopIfRemoved))
 	n.keepHouse(p.set)
 	n.parts.push(c.StopTxns)
 

@@ -29,6 +29,8 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/bucket"
+	"blumfeld/internal/tier/keeper"
 	"blumfeld/logstore"
 )
 
@@ -58,6 +60,8 @@ type node struct {
 	cluster      cluster.Node
 	dirs         *logdirs.Dirs
 	store        store.Store
+	bucket       bucket.Store
+	keeper       *keeper.Keeper
 	controller   *controller.Controller
 	following    atomic.Pointer[controller.Controller] // `controller`, for goroutines that begin before it exists
 	noVote       atomic.Bool                           // see VoterOptions.NoVote

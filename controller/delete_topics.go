@@ -98,6 +98,9 @@ func (c *Controller) DeleteTopics(ctx context.Context, refs []TopicRef) (results
 
 func planDeleteTopic(img *metadata.Image, t *metadata.Topic) *change {
 	ops := []store.Op{store.Delete(metadata.TopicKey(t.Name)), store.DeletePrefix(metadata.TopicPartitionsPrefix(t.ID)), store.Delete(metadata.TopicConfigKey(t.ID))}
+	if img.Tiered(t) {
+		ops = append(ops, metadata.DeleteTier(t.ID))
+	}
 	if guard, ok := metadata.NameGuardKey(t.Name); ok {
 		ops = append(ops, store.Delete(guard))
 	}

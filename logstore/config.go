@@ -36,6 +36,7 @@ type Config struct {
 	TimestampAfterMaxMs  int64   // message.timestamp.after.max.ms
 	Preallocate          bool    // preallocate: a new segment gets all its blocks when it is created
 
+	Tiered bool // remote.storage.enable: the leader applies retention by moving the log start
 	// Compression is the codec and level of compression.type. nil means "producer": each batch keeps its codec.
 	Compression *batch.Compression
 }

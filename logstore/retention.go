@@ -13,10 +13,14 @@ type retention struct {
 	Offsets       // records below the log start are due, and none from the high watermark on
 	bytes   int64 // so many bytes are too many
 	time    int64 // older timestamps have expired
+	tiered  bool  // only the log start counts, also for the active segment
 }
 
 func (c *Config) retention(o Offsets, size, now int64) retention {
-	r := retention{o, -1, math.MinInt64}
+	r := retention{o, -1, math.MinInt64, c.Tiered}
+	if c.Tiered {
+		return r
+	}
 	if c.Delete && c.RetentionBytes >= 0 {
 		r.bytes = size - c.RetentionBytes
 	}
@@ -37,7 +41,7 @@ func (r retention) segments(list []manifest.Segment, largestTime func(i int) (in
 		switch {
 		case end > r.HighWatermark || active && s.Bytes == 0:
 			return i, nil
-		case end <= r.LogStart && !active || r.bytes >= 0:
+		case end <= r.LogStart && (!active || r.tiered) || r.bytes >= 0:
 		case r.time == math.MinInt64:
 			return i, nil
 		default:

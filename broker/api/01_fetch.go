@@ -446,7 +446,7 @@ func (o *fetchOp) describe(w *fetchPartition, f *fetched, leaders *newLeaders) k
 		p.AbortedTransactions = nil // as in Kafka, the partition of an existing topic name has null here, not an empty list
 	}
 	if f.err != nil {
-		if o.follower.id >= 0 && p.ErrorCode == kerr.OffsetOutOfRange.Code {
+		if o.follower.id >= 0 && (p.ErrorCode == kerr.OffsetOutOfRange.Code || p.ErrorCode == kerr.OffsetMovedToTieredStorage.Code) {
 			// If the leader has deleted the records at the follower's offset, the follower restarts its log at the
 			// start of the leader's log. So it needs this offset. Kafka's followers get it with a ListOffsets request.
 			p.LogStartOffset = f.result.Offsets.LogStart

@@ -131,7 +131,7 @@ func (v Values) checkReconfiguration(next Values) error {
 func (v Values) checkThreads(next Values) string {
 	for _, key := range []BrokerKey[int]{numIOThreads, numNetworkThreads, NumReplicaFetchers,
 		NumRecoveryThreadsPerDataDir, backgroundThreads,
-		remoteLogReaderThreads, remoteLogManagerCopierThreadPoolSize,
+		remoteLogReaderThreads, RemoteLogManagerCopierThreadPoolSize,
 		remoteLogManagerExpirationThreadPoolSize, remoteLogManagerFollowerThreadPoolSize} {
 		before, after := key.Of(v), key.Of(next)
 		text := fmt.Sprintf("Dynamic thread count update validation failed for %s=%d, value should", key.Name(), after)
@@ -172,8 +172,8 @@ func (v Values) checkLocalRetention() string {
 		key, local BrokerKey[int64]
 		total      int64
 	}{
-		{LogRetentionMs, logLocalRetentionMs, TopicRetentionMs.Of(v, nil)},
-		{LogRetentionBytes, logLocalRetentionBytes, LogRetentionBytes.Of(v)},
+		{LogRetentionMs, LogLocalRetentionMs, TopicRetentionMs.Of(v, nil)},
+		{LogRetentionBytes, LogLocalRetentionBytes, LogRetentionBytes.Of(v)},
 	} {
 		local := c.local.Of(v)
 		if c.total < 0 || local == -2 {
@@ -197,8 +197,8 @@ func (v Values) checkCopyLag() string {
 		key, local BrokerKey[int64]
 		total      int64
 	}{
-		{logRemoteCopyLagMs, logLocalRetentionMs, TopicRetentionMs.Of(v, nil)},
-		{logRemoteCopyLagBytes, logLocalRetentionBytes, LogRetentionBytes.Of(v)},
+		{LogRemoteCopyLagMs, LogLocalRetentionMs, TopicRetentionMs.Of(v, nil)},
+		{LogRemoteCopyLagBytes, LogLocalRetentionBytes, LogRetentionBytes.Of(v)},
 	} {
 		lag, local := c.key.Of(v), c.local.Of(v)
 		if local == -2 {

@@ -83,12 +83,12 @@ var (
 		"The number of threads per log directory that recover partitions at the start and flush them when the broker stops.")
 	ProducerIDExpirationMs = brokerKey[int]("producer.id.expiration.ms", "86400000", atLeast(1), Low, ClusterWide,
 		"The time after which the broker forgets the sequence numbers of an idle producer, in milliseconds.")
-	logLocalRetentionMs = brokerKey[int64]("log.local.retention.ms", "-2", atLeast(-2), Medium, ClusterWide,
-		"The age at which the broker deletes the local copy of a segment that is also in remote storage, in milliseconds. -2 means the retention time.", noEffect)
-	logLocalRetentionBytes = brokerKey[int64]("log.local.retention.bytes", "-2", atLeast(-2), Medium, ClusterWide,
-		"The size of a local partition, in bytes, above which the broker deletes local segments that are also in remote storage. -2 means the retention size.", noEffect)
-	logRemoteCopyLagMs = brokerKey[int64]("log.remote.copy.lag.ms", "0", atLeast(-1), Medium, ClusterWide,
-		"The age at which the broker copies a closed segment to remote storage, in milliseconds. 0 means immediately. -1 means log.local.retention.ms.", noEffect)
-	logRemoteCopyLagBytes = brokerKey[int64]("log.remote.copy.lag.bytes", "-1", atLeast(-1), Medium, ClusterWide,
-		"The broker copies a closed segment to remote storage when the partition has this many newer bytes. 0 means immediately. -1 means log.local.retention.bytes.", noEffect)
+	LogLocalRetentionMs = brokerKey[int64]("log.local.retention.ms", "-2", atLeast(-2), Medium, ClusterWide,
+		"The age at which the broker deletes the local copy of a segment that is also in remote storage, in milliseconds. -2 means the retention time.")
+	LogLocalRetentionBytes = brokerKey[int64]("log.local.retention.bytes", "-2", atLeast(-2), Medium, ClusterWide,
+		"The size of a local partition, in bytes, above which the broker deletes local segments that are also in remote storage. -2 means the retention size.")
+	LogRemoteCopyLagMs = brokerKey[int64]("log.remote.copy.lag.ms", "0", atLeast(-1), Medium, ClusterWide,
+		"The age at which the broker copies a closed segment to remote storage, in milliseconds. 0 means immediately. -1 means log.local.retention.ms.")
+	LogRemoteCopyLagBytes = brokerKey[int64]("log.remote.copy.lag.bytes", "-1", atLeast(-1), Medium, ClusterWide,
+		"The broker copies a closed segment to remote storage when the partition has this many newer bytes. 0 means immediately. -1 means log.local.retention.bytes.")
 )

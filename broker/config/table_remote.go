@@ -24,16 +24,16 @@ var (
 		"The space on the local disk for index files from remote storage, in bytes.", noEffect)
 	_ = brokerKey[int]("remote.log.manager.thread.pool.size", "2", atLeast(1), Medium, ReadOnly,
 		"The number of threads that schedule tasks on remote segments.", noEffect)
-	remoteLogManagerCopierThreadPoolSize = brokerKey[int]("remote.log.manager.copier.thread.pool.size", "10", atLeast(1), Medium, ClusterWide,
-		"The number of threads that copy segments to remote storage.", noEffect)
+	RemoteLogManagerCopierThreadPoolSize = brokerKey[int]("remote.log.manager.copier.thread.pool.size", "10", atLeast(1), Medium, ClusterWide,
+		"The number of threads that copy segments to remote storage.")
 	remoteLogManagerExpirationThreadPoolSize = brokerKey[int]("remote.log.manager.expiration.thread.pool.size", "10", atLeast(1), Medium, ClusterWide,
 		"The number of threads that delete expired remote segments.", noEffect)
 	remoteLogManagerFollowerThreadPoolSize = brokerKey[int]("remote.log.manager.follower.thread.pool.size", "2", atLeast(1), Medium, ClusterWide,
 		"The number of threads that read remote metadata for partitions whose leader is another broker.", noEffect)
-	_ = brokerKey[int64]("remote.log.manager.task.interval.ms", "30000", atLeast(1), Low, ReadOnly,
-		"How often the broker copies segments to remote storage and deletes expired segments, in milliseconds.", noEffect)
-	_ = brokerKey[int64]("remote.log.manager.copy.max.bytes.per.second", "9223372036854775807", atLeast(1), Medium, ClusterWide,
-		"The maximum number of bytes per second that are copied to remote storage.", noEffect)
+	RemoteLogManagerTaskIntervalMs = brokerKey[int64]("remote.log.manager.task.interval.ms", "30000", atLeast(1), Low, ReadOnly,
+		"How often the broker copies segments to remote storage and deletes expired segments, in milliseconds.")
+	RemoteLogManagerCopyMaxBytesPerSecond = brokerKey[int64]("remote.log.manager.copy.max.bytes.per.second", "9223372036854775807", atLeast(1), Medium, ClusterWide,
+		"The maximum number of bytes per second that are copied to remote storage.")
 	_ = brokerKey[int]("remote.log.manager.copy.quota.window.num", "11", atLeast(1), Medium, ReadOnly,
 		"The number of time windows over which the copy quota is measured.", noEffect)
 	_ = brokerKey[int]("remote.log.manager.copy.quota.window.size.seconds", "1", atLeast(1), Medium, ReadOnly,

@@ -61,20 +61,20 @@ var (
 		"The replicas that send at leader.replication.throttled.rate when they are leaders, as partition:broker pairs. * means all replicas.")
 	TopicFollowerReplicationThrottledReplicas = topicKey[[]string]("follower.replication.throttled.replicas", "", Rule{kind: throttledReplicas}, Medium,
 		"The replicas that fetch at follower.replication.throttled.rate when they are followers, as partition:broker pairs. * means all replicas.")
-	topicRemoteStorageEnable = topicKey[bool]("remote.storage.enable", "false", Rule{}, Medium,
-		"Whether the segments of the topic are copied to remote (tiered) storage.", noEffect)
-	topicLocalRetentionMs = topicKey[int64]("local.retention.ms", "-2", atLeast(-2), Medium,
-		"The age at which the broker deletes the local copy of a segment that is also in remote storage, in milliseconds. -2 means retention.ms.", from(logLocalRetentionMs), noEffect)
-	topicLocalRetentionBytes = topicKey[int64]("local.retention.bytes", "-2", atLeast(-2), Medium,
-		"The size of a local partition, in bytes, above which the broker deletes local segments that are also in remote storage. -2 means retention.bytes.", from(logLocalRetentionBytes), noEffect)
-	_ = topicKey[bool]("remote.log.copy.disable", "false", Rule{}, Medium,
-		"Whether the broker stops copying to remote storage. Clients can still read the segments in remote storage.", noEffect)
-	_ = topicKey[int64]("remote.copy.lag.ms", "0", atLeast(-1), Medium,
-		"The age at which the broker copies a closed segment to remote storage, in milliseconds. 0 means immediately. -1 means local.retention.ms.", from(logRemoteCopyLagMs), noEffect)
-	_ = topicKey[int64]("remote.copy.lag.bytes", "-1", atLeast(-1), Medium,
-		"The broker copies a closed segment to remote storage when the partition has this many newer bytes. 0 means immediately. -1 means local.retention.bytes.", from(logRemoteCopyLagBytes), noEffect)
-	_ = topicKey[bool]("remote.log.delete.on.disable", "false", Rule{}, Medium,
-		"Whether remote segments are deleted when remote storage is disabled.", noEffect)
+	TopicRemoteStorageEnable = topicKey[bool]("remote.storage.enable", "false", Rule{}, Medium,
+		"Whether the segments of the topic are copied to remote (tiered) storage.")
+	TopicLocalRetentionMs = topicKey[int64]("local.retention.ms", "-2", atLeast(-2), Medium,
+		"The age at which the broker deletes the local copy of a segment that is also in remote storage, in milliseconds. -2 means retention.ms.", from(LogLocalRetentionMs))
+	TopicLocalRetentionBytes = topicKey[int64]("local.retention.bytes", "-2", atLeast(-2), Medium,
+		"The size of a local partition, in bytes, above which the broker deletes local segments that are also in remote storage. -2 means retention.bytes.", from(LogLocalRetentionBytes))
+	TopicRemoteLogCopyDisable = topicKey[bool]("remote.log.copy.disable", "false", Rule{}, Medium,
+		"Whether the broker stops copying to remote storage. Clients can still read the segments in remote storage.")
+	TopicRemoteCopyLagMs = topicKey[int64]("remote.copy.lag.ms", "0", atLeast(-1), Medium,
+		"The age at which the broker copies a closed segment to remote storage, in milliseconds. 0 means immediately. -1 means local.retention.ms.", from(LogRemoteCopyLagMs))
+	TopicRemoteCopyLagBytes = topicKey[int64]("remote.copy.lag.bytes", "-1", atLeast(-1), Medium,
+		"The broker copies a closed segment to remote storage when the partition has this many newer bytes. 0 means immediately. -1 means local.retention.bytes.", from(LogRemoteCopyLagBytes))
+	TopicRemoteLogDeleteOnDisable = topicKey[bool]("remote.log.delete.on.disable", "false", Rule{}, Medium,
+		"Whether remote segments are deleted when remote storage is disabled.")
 	TopicErrorsDeadLetterQueueGroupEnable = topicKey[bool]("errors.deadletterqueue.group.enable", "false", Rule{}, Medium,
 		"Whether share groups may use this topic as their dead-letter queue (KIP-1191).")
 )

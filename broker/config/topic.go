@@ -110,9 +110,9 @@ func (v Values) Topic(overrides map[string]string) TopicConfig {
 		DeleteRetentionMs:      TopicDeleteRetentionMs.Of(v, overrides),
 		MinCompactionLagMs:     TopicMinCompactionLagMs.Of(v, overrides),
 		MaxCompactionLagMs:     TopicMaxCompactionLagMs.Of(v, overrides),
-		RemoteStorage:          topicRemoteStorageEnable.Of(v, overrides),
-		LocalRetentionMs:       topicLocalRetentionMs.Of(v, overrides),
-		LocalRetentionBytes:    topicLocalRetentionBytes.Of(v, overrides),
+		RemoteStorage:          TopicRemoteStorageEnable.Of(v, overrides),
+		LocalRetentionMs:       TopicLocalRetentionMs.Of(v, overrides),
+		LocalRetentionBytes:    TopicLocalRetentionBytes.Of(v, overrides),
 	}
 	if small, ok := v.topicValue(TopicInternalSegmentBytes.def, overrides); ok {
 		c.SegmentBytes = int(integer(small))
@@ -164,10 +164,7 @@ func (v Values) ValidateTopic(overrides map[string]string) error {
 		return errorf("conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)",
 			c.MinCompactionLagMs, c.MaxCompactionLagMs)
 	}
-	// This broker has no tiered storage, even if remote.log.storage.system.enable
-	// is true. If it accepted remote.storage.enable=true, users would rely on
-	// copies that do not exist.
-	if c.RemoteStorage {
+	if c.RemoteStorage && Tier.Of(v) == "" {
 		return errorf("Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
 	}
 	if err := v.checkDeadLetters(overrides); err != nil {

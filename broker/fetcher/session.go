@@ -369,9 +369,12 @@ func (s *Session) Receive(now time.Time, answer *kmsg.FetchResponse) (failures [
 
 // take passes the answer for one partition to the replica. leaderEpoch is the epoch of the request.
 func (p *partition) take(leaderEpoch int32, a *kmsg.FetchResponseTopicPartition) error {
+	tiered, _ := p.replica.(*replica.Partition)
 	switch err := kerr.TypedErrorForCode(a.ErrorCode); {
 	case err == kerr.OffsetOutOfRange && a.LogStartOffset >= 0:
 		return p.replica.Restart(leaderEpoch, a.LogStartOffset)
+	case err == kerr.OffsetMovedToTieredStorage && a.LogStartOffset >= 0 && len(a.RecordBatches) > 0 && tiered != nil:
+		return tiered.RestartFromTier(leaderEpoch, a.LogStartOffset, a.RecordBatches)
 	case err != nil:
 		return err
 	}

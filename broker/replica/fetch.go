@@ -52,7 +52,10 @@ type EpochEnd = follow.EpochEnd
 func (p *Partition) Fetch(f FetchParams) (FetchResult, error) {
 	r, err := p.fetch(&f, errLoad)
 	if err == errLoad {
-		return p.fetch(&f, p.onLog((*logstore.Log).Load))
+		r, err = p.fetch(&f, p.onLog((*logstore.Log).Load))
+	}
+	if f.ReplicaID >= 0 && f.Offset < r.Offsets.LogStart && errors.Is(err, kerr.OffsetOutOfRange) && p.Tier().HasRecords() {
+		return p.movedToTier(&f, r)
 	}
 	return r, err
 }

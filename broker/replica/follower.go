@@ -228,6 +228,10 @@ func countedOn(s metadata.PartitionState, id int32) bool {
 // start of the leader's log. If the replica has records and the leader has not deleted the next record, Restart keeps the log and
 // returns OFFSET_OUT_OF_RANGE.
 func (p *Partition) Restart(leaderEpoch int32, logStart int64) error {
+	return p.restart(leaderEpoch, logStart, nil)
+}
+
+func (p *Partition) restart(leaderEpoch int32, logStart int64, producers []byte) error {
 	defer p.waiters.notify(0)
 	p.following.Lock()
 	defer p.following.Unlock()
@@ -250,7 +254,10 @@ func (p *Partition) Restart(leaderEpoch int32, logStart int64) error {
 		return fmt.Errorf("partition %s-%d ends at offset %d, and the leader's log starts at offset %d, but the leader refuses to continue: %w",
 			p.topic, p.id, log.Offsets().LogEnd, logStart, kerr.OffsetOutOfRange)
 	}
-	return log.TruncateFullyAndStartAt(start)
+	if err := log.TruncateFullyAndStartAt(start); err != nil || producers == nil {
+		return err
+	}
+	return log.SetProducers(producers)
 }
 
 // checkFollows returns nil if the replica follows a leader in this leader epoch. The caller holds `following`, so the

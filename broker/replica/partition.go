@@ -1,19 +1,20 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"blumfeld/broker/internal/trail"
 	"blumfeld/broker/replica/isr"
 	"blumfeld/controller/metadata"
 	"blumfeld/logstore"
 	"blumfeld/protocol/batch"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // Partition is this broker's replica of one partition: its log, its role and, on a leader, the progress of the other
@@ -33,9 +34,10 @@ type Partition struct {
 
 	// mu guards the role. Appends and fetches hold its read lock. So a change of leader waits for them, and no append
 	// or fetch runs in an old epoch.
-	mu      sync.RWMutex
-	state   *metadata.PartitionState // never changed in place; usually a part of the image, because a copy would double the size of a Partition
-	stopped bool
+	mu       sync.RWMutex
+	state    *metadata.PartitionState // never changed in place; usually a part of the image, because a copy would double the size of a Partition
+	stopped  bool
+	yielding atomic.Bool // see YieldToTier; changes only under mu
 
 	log atomic.Pointer[logstore.Log] // changes only while mu and hw are held
 
@@ -64,6 +66,7 @@ type surroundings struct {
 	now     func() time.Time
 	contact *Contact // nil: the cluster has only this broker
 	changes *Changes
+	newest  func() *metadata.Image // can be nil
 	traffic Traffic
 }
 
@@ -77,6 +80,9 @@ func (s *Set) surroundingsOf(topic string) *surroundings {
 	}
 	if o.MaxLag > 0 {
 		shared.maxLag = o.MaxLag
+	}
+	if o.Newest != nil {
+		shared.newest = func() *metadata.Image { image, _ := s.opts.Newest(); return image }
 	}
 	if o.Now != nil {
 		shared.now = o.Now
@@ -125,6 +131,11 @@ func (p *Partition) apply(s *metadata.PartitionState) error {
 			_ = p.Log().PrepareWrite() // `lead` gets the error too
 		}
 	}
+	return cmp.Or(p.setState(s), p.yield())
+}
+
+// setState needs `following`.
+func (p *Partition) setState(s *metadata.PartitionState) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.stopped || s.Damaged && len(s.Replicas) == 0 || s.LeaderEpoch < p.state.LeaderEpoch || s.LeaderEpoch == p.state.LeaderEpoch && s.PartitionEpoch < p.state.PartitionEpoch {
@@ -137,6 +148,9 @@ func (p *Partition) apply(s *metadata.PartitionState) error {
 		p.backlog.credit.Store(0)
 	}
 	p.state = s
+	if newEpoch || s.Leader != p.nodeID {
+		p.yielding.Store(s.Leader == p.nodeID && p.mustYield())
+	}
 	if s.Leader == p.nodeID {
 		p.changes.add(*before, *s)
 		if newEpoch {
@@ -201,7 +215,7 @@ func (p *Partition) checkLeaderLocked(callersEpoch int32) error {
 		return kerr.FencedLeaderEpoch
 	case callersEpoch > p.state.LeaderEpoch:
 		return kerr.UnknownLeaderEpoch
-	case p.state.Leader != p.nodeID:
+	case p.state.Leader != p.nodeID || p.yielding.Load():
 		return kerr.NotLeaderForPartition
 	}
 	return nil

@@ -17,6 +17,7 @@ import (
 // Log returns the settings of a log.
 func Log(c config.TopicConfig) logstore.Config {
 	return logstore.Config{
+		Tiered:               c.RemoteStorage,
 		SegmentBytes:         c.SegmentBytes,
 		SegmentMs:            c.SegmentMs,
 		SegmentJitterMs:      c.SegmentJitterMs,

@@ -33,6 +33,8 @@
 //	meta/roster                             written with each meta/nodes/<id>, so that one condition covers all nodes
 //	meta/secret                             random text, from which the salts of unknown users are made
 //	meta/skipped                            stands for the revisions that an old copy of the store has lost
+//	meta/tier-owner                         whether this cluster may change its objects in the bucket
+//	meta/tier/<topic id>/<partition>        what the bucket has of one partition
 //	meta/tokens/<id>                        one delegation token, without its HMAC
 //	meta/topics/<name>                      id of the topic and number of its partitions
 //	meta/users/<name>                       SCRAM credentials of one user

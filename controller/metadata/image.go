@@ -46,6 +46,8 @@ type Image struct {
 	members    *Table[Member]
 	joinTokens *Table[int64]
 	lastMember lastMember
+
+	tiers tiers
 }
 
 // configRecord is the dynamic configuration of one resource.

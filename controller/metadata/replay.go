@@ -83,6 +83,7 @@ type imageEdit struct {
 	guards    *shardedMapEdit[string, string]
 	changed   map[string]*Topic // copies that this edit may modify; nil: the topic is deleted
 	finishing []func()
+	tier      *tierEdit
 	ownBrokers,
 	ownConfigs bool // next.brokers and next.configs are copies that this edit may modify
 }
@@ -116,6 +117,8 @@ func (e *imageEdit) apply(ev store.Event) {
 	switch key := ev.Key; {
 	case strings.HasPrefix(key, partitionsPrefix):
 		err = e.partition(ev)
+	case strings.HasPrefix(key, tierPrefix):
+		err = e.tierPointer(ev)
 	case strings.HasPrefix(key, topicsPrefix):
 		err = e.topic(ev)
 	case strings.HasPrefix(key, topicConfigsPrefix):
@@ -147,6 +150,8 @@ func (e *imageEdit) apply(ev store.Event) {
 		err = applyTo(e, &e.next.joinTokens, joinTokensPrefix, ev, decodeJoinToken)
 	case key == LastMemberKey:
 		e.next.lastMember = decodeLastMember(ev.KV)
+	case key == tierOwnerKey:
+		err = e.tierOwner(ev)
 	case key == SecretKey:
 		e.next.secret = string(ev.Value)
 	case key == skippedKey:

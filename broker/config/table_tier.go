@@ -1,0 +1,11 @@
+package config
+
+// The keys of tiered storage that Kafka lacks.
+var (
+	Tier = unlistedKey[string]("blumfeld.tier", null, Rule{},
+		"Where topics with remote.storage.enable keep their old records: s3://BUCKET/PREFIX or file:///FOLDER. The flag --tier sets it.")
+	TierReadOnly = unlistedKey[bool]("blumfeld.tier.read.only", "false", Rule{},
+		"Whether the broker only reads the bucket. Set it on a copy of a cluster whose original still runs.")
+	TierUploadMs = unlistedKey[int]("blumfeld.tier.upload.ms", "300000", atLeast(100),
+		"The time within which a record is uploaded although its segment is not full, in milliseconds. Metadata, offsets and schemas are uploaded as often.")
+)

@@ -1,0 +1,122 @@
+package replica
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/internal/tier"
+	"blumfeld/logstore"
+	"blumfeld/protocol/batch"
+)
+
+// A tiered partition has two starts. Replication knows only the local one, which is the start of the log. Clients see that of the pointer.
+
+// Tier returns the newest pointer of the partition.
+func (p *Partition) Tier() tier.Pointer {
+	if p.newest == nil {
+		return tier.Pointer{}
+	}
+	return p.newest().Tier(p.TopicID(), p.id)
+}
+
+// Offsets returns the offsets as clients see them.
+func (p *Partition) Offsets() logstore.Offsets {
+	at := p.Log().Offsets()
+	at.LogStart = p.Start(at.LogStart)
+	return at
+}
+
+// Start returns the first offset for clients, given that of the log.
+func (p *Partition) Start(local int64) int64 {
+	if t := p.Tier(); t.Live() {
+		return min(local, t.Start)
+	}
+	return local
+}
+
+// continuesTier reports whether the leader epochs show that the log has the last uploaded record, or begins after it.
+func continuesTier(log *logstore.Log, t tier.Pointer) bool {
+	at := log.Offsets()
+	if !t.HasRecords() || at.LogStart >= t.End {
+		return true
+	}
+	epoch, _ := log.EpochAt(t.End - 1)
+	return at.LogEnd >= t.End && epoch == t.LastEpoch
+}
+
+// mustYield reports whether a new leader needs YieldToTier before it serves.
+func (p *Partition) mustYield() bool {
+	t := p.Tier()
+	return t.Adopted || t.Start > p.Log().Offsets().LogStart || !continuesTier(p.Log(), t)
+}
+
+// YieldToTier lets the log of a new leader continue what is uploaded: the bucket wins, so that none of its offsets is used twice. Apply has
+// tried this already, and the leader does not serve until it has succeeded.
+func (p *Partition) YieldToTier() error {
+	if !p.yielding.Load() {
+		return nil
+	}
+	p.following.Lock()
+	defer p.following.Unlock()
+	return p.yield()
+}
+
+// yield needs `following`.
+func (p *Partition) yield() error {
+	if !p.yielding.Load() {
+		return nil
+	}
+	if err := yieldLog(p.Log(), p.Tier()); err != nil {
+		return fmt.Errorf("partition %s-%d cannot continue its tier: %w", p.topic, p.id, err)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	defer p.wake()
+	p.yielding.Store(false)
+	err := p.lead(p.state)
+	p.advance(0)
+	return err
+}
+
+func yieldLog(log *logstore.Log, t tier.Pointer) error {
+	continues := continuesTier(log, t)
+	if continues && t.Adopted && t.HasRecords() && log.Offsets().LogStart < t.End {
+		s, err := log.Read(t.End-1, t.End, 0, true)
+		last, readErr := s.AppendTo(nil)
+		if s.Release(); err != nil || readErr != nil {
+			return cmp.Or(err, readErr)
+		}
+		continues = len(last) > 0 && batch.Batch(last).CRC() == t.LastCRC
+	}
+	if continues {
+		return raiseStart(log, t.Start)
+	}
+	if t.Adopted { // this leader may have acknowledged other records before it saw the bucket
+		if err := log.KeepAsStray(t.Fork); err != nil {
+			return err
+		}
+	}
+	return log.TruncateFullyAndStartAt(t.End)
+}
+
+// maxProducersBytes is Kafka's default of replica.fetch.max.bytes, and has room for thousands of producers.
+const maxProducersBytes = 1 << 20
+
+// movedToTier answers a follower that is below the local start. In the place of records it gets the producers at this start, so it needs no bucket.
+func (p *Partition) movedToTier(f *FetchParams, r FetchResult) (FetchResult, error) {
+	snapshot, err := p.Log().ProducersAt(r.Offsets.LogStart)
+	if len(snapshot) > maxProducersBytes && !f.AtLeastOne {
+		return r, kerr.OffsetOutOfRange // a busy session may never have room, so the follower begins as after retention
+	}
+	if err == nil && (f.MaxBytes > 0 || f.AtLeastOne) {
+		r.Slice = logstore.SliceOf(snapshot, r.Offsets.LogStart)
+	}
+	return r, kerr.OffsetMovedToTieredStorage
+}
+
+// RestartFromTier is Restart for the answer OFFSET_MOVED_TO_TIERED_STORAGE.
+func (p *Partition) RestartFromTier(leaderEpoch int32, logStart int64, producers []byte) error {
+	return p.restart(leaderEpoch, logStart, producers)
+}

@@ -1,0 +1,53 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"blumfeld/broker/api"
+	"blumfeld/broker/config"
+	"blumfeld/broker/settings"
+	"blumfeld/broker/throttle"
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/backoff"
+	"blumfeld/internal/bucket"
+	"blumfeld/internal/tier/keeper"
+)
+
+// openBucket sends no request: a store that is down must not stop the start.
+func (c *Config) openBucket() bucket.Store {
+	if c.Bucket != nil {
+		return c.Bucket
+	}
+	return bucket.Absent{Err: errors.New("this broker has no tiered storage: start it with --tier")}
+}
+
+// addTier prepares the work for tiered topics. It is also needed without a bucket, because their retention is a part of it.
+func (n *node) addTier(deps *api.Deps, live *settings.Live) {
+	quota := throttle.NewQuota(throttle.Unlimited)
+	n.keeper = keeper.New(keeper.Options{
+		NodeID: deps.NodeID, BrokerEpoch: n.cluster.Epoch, Set: deps.Partitions, Controller: n.controller,
+		Bucket: n.bucket, ReadOnly: config.TierReadOnly.Of(n.Values),
+		Policy: func(_ *metadata.Image, t *metadata.Topic) keeper.Policy {
+			return settings.TierPolicy(live.Current(), t.Configs)
+		},
+		Throttle: func(ctx context.Context, bytes int) error {
+			for ctx.Err() == nil {
+				quota.SetRate(config.RemoteLogManagerCopyMaxBytesPerSecond.Of(live.Current()))
+				wait := quota.Wait(n.Now())
+				if wait == 0 {
+					quota.Add(n.Now(), bytes)
+					break
+				}
+				backoff.Sleep(ctx, min(wait, time.Second)) // the rate can change
+			}
+			return ctx.Err()
+		},
+		Interval: config.Millis(config.RemoteLogManagerTaskIntervalMs.Of(n.Values)),
+		Copiers:  func() int { return config.RemoteLogManagerCopierThreadPoolSize.Of(live.Current()) },
+		Now:      n.Now, Logger: n.Logger,
+	})
+	n.parts.push(n.keeper.Stop)
+	deps.Tier = n.keeper
+}

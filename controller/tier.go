@@ -1,0 +1,40 @@
+package controller
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/controller/metadata"
+	"blumfeld/controller/store"
+	"blumfeld/internal/tier"
+)
+
+// MoveTier changes the pointer of a partition that this broker leads in `epoch`, and waits until the Image shows it. With a higher
+// nextEpoch, the same transaction begins this leader epoch.
+//
+// Errors: those of `edit`; FencedLeaderEpoch; RequestTimedOut if ctx ended, and then the change can still happen.
+func (c *Controller) MoveTier(ctx context.Context, topic [16]byte, partition, epoch, nextEpoch int32, edit func(tier.Pointer) (tier.Pointer, error)) error {
+	rev, err := c.update(ctx, func(img *metadata.Image) ([]store.Cond, []store.Op, error) {
+		t, ok := img.TopicByID(topic)
+		if !ok || int(partition) >= len(t.Partitions) {
+			return nil, nil, kerr.FencedLeaderEpoch
+		}
+		p, key := t.Partitions[partition], metadata.PartitionKey(topic, partition)
+		if p.Leader != c.opts.NodeID || p.LeaderEpoch != epoch {
+			return nil, nil, kerr.FencedLeaderEpoch
+		}
+		next, err := edit(img.Tier(topic, partition))
+		cond, op := img.SetTier(topic, partition, next)
+		ops := []store.Op{op}
+		if nextEpoch > epoch {
+			p.LeaderEpoch, p.PartitionEpoch = nextEpoch, p.PartitionEpoch+1
+			ops = append(ops, store.Put(key, p.Encode()))
+		}
+		return []store.Cond{cond, store.IfRevision(key, p.ModRevision)}, ops, err
+	})
+	if err == nil {
+		_, err = c.WaitRevision(ctx, rev)
+	}
+	return err
+}

@@ -1,0 +1,38 @@
+// Package bucket owns the contract of an object store. It must not know what the objects mean.
+package bucket
+
+import (
+	"context"
+	"errors"
+	"io"
+)
+
+var (
+	// ErrNotFound means that the store works, and lacks the object. A missing bucket or folder is another error.
+	ErrNotFound = errors.New("the object does not exist")
+	// ErrDamaged means that an object is not as it was written.
+	ErrDamaged = errors.New("the object is damaged")
+)
+
+// Object is an entry of a list.
+type Object struct {
+	Key  string
+	Size int64
+}
+
+// Store has objects below one prefix. A key consists of names and slashes. Each call has its own deadline, sees all calls that have
+// succeeded before, and names its key in an error. A Put or Delete that has failed can still take effect, also much later.
+type Store interface {
+	// Put writes an object whole and durably, or not at all.
+	Put(ctx context.Context, key string, body io.ReaderAt, size int64) error
+	// Get returns a whole object. One that is larger than `limit` is damaged.
+	Get(ctx context.Context, key string, limit int64) ([]byte, error)
+	// ReadAt fills p. An object that is too short for this is damaged.
+	ReadAt(ctx context.Context, key string, p []byte, at int64) error
+	// List visits all objects below a folder, in no certain order. The folder is empty or ends with a slash.
+	List(ctx context.Context, folder string, visit func(Object) error) error
+	// Folders returns the names of the folders directly below a folder, without slashes.
+	Folders(ctx context.Context, folder string) ([]string, error)
+	// Delete removes any number of objects. They need not exist.
+	Delete(ctx context.Context, keys ...string) error
+}

@@ -1,0 +1,23 @@
+// Package tier owns the objects in which a bucket keeps old records, and the [Pointer] that leads to them. It must not know logs, leaders
+// or the metadata store.
+//
+// # Objects
+//
+//	CLUSTER/owners/GENERATION                          written by a take-over
+//	CLUSTER/topics/ID/PARTITION/manifests/STAMP.json   a [Manifest]
+//	CLUSTER/topics/ID/PARTITION/STAMP.page             entries that have moved out of a manifest
+//	CLUSTER/topics/ID/PARTITION/STAMP.log              batches, as in a segment
+//	CLUSTER/topics/ID/PARTITION/STAMP.aborted          all aborted transactions that overlap those batches
+//
+// # The order of writes
+//
+//  1. The leader uploads batches below the last stable offset.
+//  2. It writes a manifest, which names only objects of the pointer's manifest and objects with a higher [Stamp] than that one.
+//  3. It checks that no other cluster has taken over. One that does so later finds this manifest.
+//  4. It moves the pointer, if this and the leader epoch are unchanged.
+//  5. Now each object with a lower stamp that the manifest does not name is garbage for ever. Manifests are deleted first, so a manifest
+//     that exists and was committed is complete.
+//  6. The leader may raise the start of its local log up to the pointer's end. Followers only follow this start.
+//
+// No step needs a conditional write in the bucket, which some stores ignore.
+package tier

@@ -1,0 +1,82 @@
+package keeper
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"blumfeld/internal/bucket"
+	"blumfeld/internal/tier"
+)
+
+// adopt compares the pointer with the bucket. Each term begins with it, because metadata can go back in ways that nobody reports.
+func (t *term) adopt(ctx context.Context, v view) error {
+	refusal := t.checkOwner(ctx)
+	if refusal != nil && !errors.Is(refusal, tier.ErrReadOnly) {
+		return refusal
+	}
+	stamps, err := t.folder.Manifests(ctx, t.o.Bucket)
+	if err != nil {
+		return err
+	}
+	intact := v.at.Live() && slices.Contains(stamps, v.at.Stamp)
+	highest := slices.MaxFunc(append(stamps, v.at.Stamp), tier.Stamp.Compare)
+	if highest == v.at.Stamp && !intact {
+		if v.at.HasRecords() {
+			return t.lost(v.at, fmt.Errorf("%s: %w", t.folder.Key(highest, tier.KindManifest), bucket.ErrNotFound))
+		}
+		return t.exceed(ctx, v, highest, refusal)
+	}
+	if highest == v.at.Stamp && (refusal != nil || !v.at.Borrowed) {
+		return t.exceed(ctx, v, highest, refusal)
+	}
+	m, err := t.folder.Manifest(ctx, t.o.Bucket, highest)
+	switch {
+	case err != nil:
+		return err
+	case refusal != nil:
+		return cmp.Or(t.borrow(ctx, v, m), refusal)
+	case intact && !v.at.Borrowed && m.Parent.Compare(v.at.Stamp) <= 0 && (v.LogStart <= v.at.Next() || m.End < v.at.End):
+		return t.exceed(ctx, v, highest, nil) // its writer did not get to move the pointer
+	case m.Stamp.Generation > t.owner().Generation:
+		return tier.ErrTakenOver
+	}
+	t.o.Logger.Info("the bucket is ahead of the metadata, and its manifest is adopted", "topic", t.p.Topic(), "partition", t.p.ID(), "end", m.End)
+	// In the new leader epoch, the replica compares its log with the pointer.
+	return cmp.Or(t.swap(ctx, v.at.Stamp, t.epochAbove(highest), func(at tier.Pointer) tier.Pointer { return at.Adopt(m) }), errOvertaken)
+}
+
+func (t *term) epochAbove(s tier.Stamp) int32 { return max(t.epoch, int32(s.LeaderEpoch)) + 1 }
+
+// exceed ends the term if its stamps would not be above one that exists.
+func (t *term) exceed(ctx context.Context, v view, s tier.Stamp, refusal error) error {
+	switch own := t.stamp(); {
+	case refusal != nil || s.Compare(own) < 0 && s.LeaderEpoch <= own.LeaderEpoch:
+		return refusal
+	case s.Generation > own.Generation:
+		return tier.ErrTakenOver
+	}
+	return cmp.Or(t.swap(ctx, v.at.Stamp, t.epochAbove(s), func(at tier.Pointer) tier.Pointer { return at }), errOvertaken)
+}
+
+// borrow follows the manifests of the bucket's owner, which deletes the older ones. The end stays: this cluster has its own later records.
+func (t *term) borrow(ctx context.Context, v view, m *tier.Manifest) error {
+	if !v.at.HasRecords() || m.Start < v.at.End && m.EpochAt(v.at.End-1) != v.at.LastEpoch {
+		return nil
+	}
+	return t.swap(ctx, v.at.Stamp, t.epoch, func(at tier.Pointer) tier.Pointer {
+		at.Stamp, at.Start, at.Borrowed = m.Stamp, max(at.Start, min(m.Start, at.End)), true
+		return at
+	})
+}
+
+// lost adds the remedy to an error about the pointer's manifest.
+func (t *term) lost(at tier.Pointer, err error) error {
+	if !errors.Is(err, bucket.ErrNotFound) && !errors.Is(err, bucket.ErrDamaged) {
+		return err
+	}
+	t.adopted.Store(false) // the local records may be the only ones
+	return fmt.Errorf("%w; check --tier, put the object back, or delete the records before offset %d", err, at.End)
+}

@@ -1,0 +1,193 @@
+package keeper
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"blumfeld/broker/replica"
+	"blumfeld/internal/bucket"
+	"blumfeld/internal/tier"
+)
+
+// objectsPerCommit lets other partitions have their turn, and bounds the work that an election wastes.
+const objectsPerCommit = 8
+
+// Copy does the next work for a partition that needs the bucket, and reports whether more may be due. Calls for one partition and leader epoch
+// must not overlap.
+func (k *Keeper) Copy(ctx context.Context, p *replica.Partition) (more bool, err error) {
+	if t := k.term(p); t != nil {
+		return t.copy(ctx)
+	}
+	return false, nil
+}
+
+func (t *term) copy(ctx context.Context) (more bool, err error) {
+	more, err = t.step(ctx)
+	if err != nil {
+		t.sweepSoon()
+	}
+	if t.overtaken(err) {
+		return false, nil
+	}
+	if errors.Is(err, tier.ErrReadOnly) {
+		t.adopted.Store(false)
+	} else if err != nil {
+		t.Failures.Add(1)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.err == nil {
+		t.failedAt = t.o.Now()
+	}
+	t.err = err
+	return more && err == nil, err
+}
+
+func (t *term) step(ctx context.Context) (more bool, err error) {
+	v, err := t.look()
+	if err != nil {
+		return false, err
+	}
+	if !v.policy.Enabled && !v.at.Live() {
+		if t.adopted.Swap(false) {
+			t.sweepSoon()
+		}
+		return false, t.sweep(ctx, v)
+	}
+	if !t.adopted.Load() {
+		if err := t.adopt(ctx, v); err != nil {
+			return false, err
+		}
+		t.adopted.Store(true)
+		t.inherited = v.LogEnd
+	}
+	to := v.policy.uploadTo(v, t.note(v))
+	if v.policy.uploads() && !v.policy.holdsBack() {
+		to = max(to, min(t.inherited, v.LastStable))
+	}
+	expired := v.at.HasRecords() && v.policy.Total.expiry(v.at.Bytes+bytesOf(v.pending), v.now).takes(v.at.First)
+	if !v.at.Live() || v.at.Adopted || v.at.Base < v.at.Start || v.at.Next() < max(to, v.LogStart) || expired || t.fills(v, 0) {
+		if more, err = t.commit(ctx, v, to, false); err != nil {
+			return false, err
+		}
+		if v, err = t.look(); err != nil {
+			return false, err
+		}
+		t.note(v)
+	}
+	return more, t.sweep(ctx, v)
+}
+
+// fills reports whether the pending bytes fill another object. So a busy partition is uploaded evenly, and from the page cache.
+func (t *term) fills(v view, sent int64) bool {
+	return v.policy.uploads() && !v.policy.holdsBack() && v.at.Next() < v.LastStable && bytesOf(v.pending)-sent >= int64(t.o.ObjectBytes)
+}
+
+// commit applies retention, uploads records, and moves the pointer to a new manifest. Unless `always`, it writes none that says nothing new.
+func (t *term) commit(ctx context.Context, v view, to int64, always bool) (moved bool, err error) {
+	m := &tier.Manifest{}
+	// Records leave the local log before their upload only if they are deleted, and then so are all older ones.
+	start := v.at.Start
+	if v.LogStart > v.at.Next() || !v.at.Live() {
+		start = max(start, v.LogStart)
+	}
+	if v.at.Live() && start < v.at.End {
+		if m, err = t.folder.Manifest(ctx, t.o.Bucket, v.at.Stamp); err != nil {
+			return false, t.lost(v.at, err)
+		}
+	} else if v.at.Bytes > 0 || v.at.Off {
+		t.sweepSoon()
+	}
+	dropped, err := t.expire(ctx, v, m, start)
+	if err != nil {
+		return false, err
+	}
+	var failed error
+	if v.at.Live() { // the first manifest is empty, so one with records and without a pointer shows that the metadata went back
+		failed = t.uploadSome(ctx, v, m, to)
+	}
+	if !always && v.at.Live() && !v.at.Adopted && m.Start == v.at.Base && m.End == v.at.End {
+		return false, failed
+	}
+	if err := t.pack(ctx, m); err != nil {
+		return false, err
+	}
+	m.Stamp, m.Parent, m.Topic, m.Complete = t.stamp(), v.at.Stamp, t.p.Topic(), t.completeAt(v, m.End)
+	if err := tier.WriteJSON(ctx, t.o.Bucket, t.folder.Key(m.Stamp, tier.KindManifest), m); err != nil {
+		return false, cmp.Or(t.DeleteRecords(ctx, t.p, t.epoch, m.Start), err) // retention holds in a full store too
+	}
+	if err := t.checkOwner(ctx); err != nil {
+		return false, err
+	}
+	if err := t.swap(ctx, v.at.Stamp, t.epoch, func(at tier.Pointer) tier.Pointer { return at.To(m) }); err != nil {
+		return false, err
+	}
+	if v.at.Live() {
+		err = t.delete(ctx, []string{t.folder.Key(v.at.Stamp, tier.KindManifest)}, t.keys(dropped))
+	}
+	return true, cmp.Or(failed, err)
+}
+
+func (t *term) keys(entries []tier.Entry) (keys []string) {
+	for _, e := range entries {
+		keys = append(keys, e.Keys(t.folder)...)
+	}
+	return keys
+}
+
+// completeAt returns Summary.Complete for a manifest with this end.
+func (t *term) completeAt(v view, end int64) int64 {
+	complete := v.at.Complete
+	if end >= t.goal.offset {
+		complete, t.goal = max(complete, t.goal.at.UnixMilli()), goal{v.LastStable, v.now}
+	}
+	if end >= v.LastStable && v.HighWatermark >= t.inherited { // a new leader first has to learn what is committed
+		return v.now.UnixMilli()
+	}
+	return complete
+}
+
+// expire removes the entries below the start or beyond total retention. It opens a page that has become the oldest entry.
+func (t *term) expire(ctx context.Context, v view, m *tier.Manifest, start int64) (dropped []tier.Entry, err error) {
+	size := v.at.Bytes + bytesOf(v.pending)
+	for len(m.Entries) > 0 {
+		e := m.Entries[0]
+		if e.End <= start || v.policy.Total.expiry(size, v.now).takes(e.Span) {
+			if dropped, size = append(dropped, m.RaiseStart(e.End)...), size-e.Bytes; e.IsPage() {
+				t.sweepSoon()
+			}
+			continue
+		}
+		if !e.IsPage() {
+			break
+		}
+		entries, err := t.folder.Page(ctx, t.o.Bucket, e)
+		if errors.Is(err, bucket.ErrNotFound) || errors.Is(err, bucket.ErrDamaged) {
+			break // it expires as a whole, and the sweep names it
+		} else if err != nil {
+			return nil, err
+		}
+		dropped, m.Entries = append(dropped, e), append(entries, m.Entries[1:]...)
+	}
+	return append(dropped, m.RaiseStart(start)...), nil
+}
+
+// pack moves the newest entries into a page when there are enough. The oldest entry stays, because retention needs it.
+func (t *term) pack(ctx context.Context, m *tier.Manifest) error {
+	first := len(m.Entries)
+	for first > 0 && !m.Entries[first-1].IsPage() {
+		first--
+	}
+	if first == 0 {
+		first = t.o.PageEntries // or retention would open the page again at once
+	}
+	if len(m.Entries)-first < t.o.PageEntries {
+		return nil
+	}
+	page := tier.Page(t.stamp(), m.Entries[first:])
+	err := tier.WriteJSON(ctx, t.o.Bucket, t.folder.Key(page.Stamp, tier.KindPage), m.Entries[first:])
+	m.Entries = append(slices.Clip(m.Entries[:first]), page)
+	return err
+}

@@ -1,0 +1,108 @@
+// Package keeper owns what a leader does for a tiered partition: uploads, retention over both tiers, and the deletion of garbage. It must
+// not know requests, or how records are read back. Package tier has the order of its writes.
+//
+// Only run.go has timers and goroutines, so that the simulation can call [Keeper.Copy] and [Keeper.Trim] itself.
+package keeper
+
+import (
+	"context"
+	"log/slog"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"blumfeld/broker/replica"
+	"blumfeld/controller"
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/bucket"
+	"blumfeld/internal/tier"
+)
+
+// Options configures a Keeper.
+type Options struct {
+	NodeID      int32
+	BrokerEpoch func() int64
+	Set         *replica.Set
+	Controller  *controller.Controller
+	Bucket      bucket.Store
+	ReadOnly    bool // this broker must not change the bucket, whatever the metadata says
+	Policy      func(*metadata.Image, *metadata.Topic) Policy
+	// Throttle waits until so many bytes may be uploaded. It can be nil.
+	Throttle func(ctx context.Context, bytes int) error
+	Interval time.Duration // remote.log.manager.task.interval.ms
+	Copiers  func() int    // remote.log.manager.copier.thread.pool.size
+
+	ObjectBytes int // 0: 32 MiB, which needs no upload in parts
+	PageEntries int // 0: 64
+
+	Now    func() time.Time
+	Logger *slog.Logger
+}
+
+// Keeper serves the tiered partitions that one broker leads.
+type Keeper struct {
+	o        Options
+	sequence atomic.Int64
+	// Uploaded counts the bytes of records, and Failures the calls of Copy that have failed.
+	Uploaded, Failures atomic.Int64
+
+	mu    sync.Mutex // also guards the shared fields of the terms
+	terms map[*replica.Partition]*term
+	runner
+}
+
+// New returns a keeper, which does nothing until [Keeper.Apply] gets a tiered topic.
+func New(o Options) *Keeper {
+	if o.ObjectBytes == 0 {
+		o.ObjectBytes = 32 << 20
+	}
+	if o.PageEntries == 0 {
+		o.PageEntries = 64
+	}
+	return &Keeper{o: o, terms: make(map[*replica.Partition]*term)}
+}
+
+// DeleteRecords moves the start of a tiered partition for good. It does not need the bucket.
+func (k *Keeper) DeleteRecords(ctx context.Context, p *replica.Partition, leaderEpoch int32, offset int64) error {
+	if offset <= p.Tier().Start {
+		return nil
+	}
+	return k.move(ctx, p, leaderEpoch, leaderEpoch, func(at tier.Pointer) (tier.Pointer, error) {
+		at.Start = max(at.Start, offset)
+		return at, nil
+	})
+}
+
+func (k *Keeper) move(ctx context.Context, p *replica.Partition, epoch, nextEpoch int32, edit func(tier.Pointer) (tier.Pointer, error)) error {
+	return k.o.Controller.MoveTier(ctx, p.TopicID(), p.ID(), epoch, nextEpoch, edit)
+}
+
+// Status says how the uploads of a partition are doing.
+type Status struct {
+	Topic     string
+	Partition int32
+	Pending   int64         // bytes that are not uploaded
+	Late      time.Duration // for so long the oldest stable one of them has waited beyond Policy.Within
+	Err       error         // of the last attempt; it can be tier.ErrReadOnly
+	Failing   time.Duration // for so long all attempts have failed
+	Unknown   string        // an object in the partition's folder that is kept, because this cluster has not written it
+}
+
+// Status returns the status of all partitions, in no order. It reads no file.
+func (k *Keeper) Status() (all []Status) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	now := k.o.Now()
+	for p, t := range k.terms {
+		s := Status{Topic: p.Topic(), Partition: p.ID(), Pending: t.pending, Err: t.err, Unknown: t.unknown}
+		if t.behind {
+			s.Late = max(0, now.Sub(t.complete)-min(t.within, math.MaxInt64/2))
+		}
+		if t.err != nil {
+			s.Failing = now.Sub(t.failedAt)
+		}
+		all = append(all, s)
+	}
+	return all
+}

@@ -1,0 +1,196 @@
+package keeper
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"blumfeld/broker/replica"
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/background"
+	"blumfeld/internal/tier"
+)
+
+const (
+	// busyPause is the time between two rounds while records wait, and the first pause after a failure.
+	busyPause = time.Second
+	// logPause lets a store that is down cause one line a minute.
+	logPause = time.Minute
+)
+
+// runner calls Trim and Copy for each partition. Keeper.mu guards its fields.
+type runner struct {
+	topics   []*metadata.Topic // the tiered ones
+	changed  chan struct{}
+	stop     func()
+	queue    []*term
+	copiers  int
+	loggedAt time.Time
+}
+
+// schedule says when a term gets its next turn.
+type schedule struct {
+	queued  bool
+	topic   *metadata.Topic
+	seen    int64 // the last stable offset plus the start, which both grow
+	dueAt   time.Time
+	retryAt time.Time
+}
+
+// Apply follows the images that the set has applied.
+func (k *Keeper) Apply(image *metadata.Image) {
+	var topics []*metadata.Topic
+	for t := range image.Topics() {
+		if image.Tiered(t) {
+			topics = append(topics, t)
+		}
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if slices.Equal(topics, k.topics) {
+		return
+	}
+	if k.topics = topics; k.stop == nil {
+		k.changed = make(chan struct{}, 1)
+		k.stop = background.Go(k.run)
+	}
+	k.poke()
+}
+
+// Recheck gives a partition its turn soon. A reader that misses the manifest calls it.
+func (k *Keeper) Recheck(p *replica.Partition) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if t := k.terms[p]; t != nil && !t.dueAt.IsZero() {
+		t.dueAt = time.Time{}
+		k.poke()
+	}
+}
+
+func (k *Keeper) poke() {
+	select {
+	case k.changed <- struct{}{}:
+	default:
+	}
+}
+
+// Stop ends all work and waits for it. Apply must not be called any more.
+func (k *Keeper) Stop() {
+	if k.stop != nil {
+		k.stop()
+	}
+}
+
+func (k *Keeper) run(ctx context.Context) {
+	var copiers sync.WaitGroup
+	defer copiers.Wait()
+	for ctx.Err() == nil {
+		pause := k.round(ctx, &copiers)
+		select {
+		case <-time.After(pause):
+		case <-k.changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// round gives each partition that needs it a turn, and returns the pause until the next round.
+func (k *Keeper) round(ctx context.Context, copiers *sync.WaitGroup) time.Duration {
+	k.mu.Lock()
+	topics := k.topics
+	k.mu.Unlock()
+	pause, led := k.o.Interval, make(map[*replica.Partition]bool)
+	for _, topic := range topics {
+		every := min(k.o.Interval, max(k.o.Policy(k.o.Set.Image(), topic).Within/8, 10*time.Millisecond))
+		pause = min(pause, every)
+		for n := range topic.Partitions {
+			p, err := k.o.Set.GetByID(topic.ID, topic.Name, int32(n))
+			if err != nil || ctx.Err() != nil {
+				continue
+			}
+			t := k.term(p)
+			if t == nil {
+				continue
+			}
+			led[p] = true
+			due, busy := t.due(topic, every)
+			if busy {
+				pause = min(pause, busyPause)
+			}
+			if due {
+				t.report(ctx, k.Trim(ctx, p))
+				t.enqueue(ctx, copiers)
+			}
+		}
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	maps.DeleteFunc(k.terms, func(p *replica.Partition, _ *term) bool { return !led[p] })
+	return pause
+}
+
+func (t *term) due(topic *metadata.Topic, every time.Duration) (due, busy bool) {
+	now, seen := t.o.Now(), t.p.Log().Offsets().LastStable+t.p.Tier().Start
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	failing := t.err != nil && !errors.Is(t.err, tier.ErrReadOnly)
+	changed := seen != t.seen || topic != t.topic
+	if due = changed || !now.Before(t.dueAt) || failing && !t.queued && !now.Before(t.retryAt); due {
+		t.seen, t.topic, t.dueAt = seen, topic, now.Add(every)
+	}
+	return due, changed || failing || t.queued
+}
+
+func (t *term) enqueue(ctx context.Context, copiers *sync.WaitGroup) {
+	most := t.o.Copiers()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.queued || t.o.Now().Before(t.retryAt) {
+		return
+	}
+	if t.queued, t.queue = true, append(t.queue, t); t.copiers < most {
+		t.copiers++
+		copiers.Go(func() { t.work(ctx) })
+	}
+}
+
+// work is a copier. It ends with the queue.
+func (k *Keeper) work(ctx context.Context) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for len(k.queue) > 0 && ctx.Err() == nil {
+		t := k.queue[0]
+		k.queue = k.queue[1:]
+		k.mu.Unlock()
+		more, err := t.copy(ctx)
+		if t.report(ctx, err); more {
+			t.report(ctx, k.Trim(ctx, t.p))
+		}
+		k.mu.Lock()
+		if t.queued = more; more {
+			k.queue = append(k.queue, t)
+		} else if now := k.o.Now(); err != nil && !errors.Is(err, tier.ErrReadOnly) {
+			t.retryAt = now.Add(min(max(now.Sub(t.failedAt), busyPause), k.o.Interval))
+		}
+	}
+	k.copiers--
+}
+
+func (t *term) report(ctx context.Context, err error) {
+	if err == nil || err == tier.ErrReadOnly || ctx.Err() != nil {
+		return
+	}
+	t.mu.Lock()
+	now := t.o.Now()
+	quiet := now.Sub(t.loggedAt) < logPause
+	if !quiet {
+		t.loggedAt = now
+	}
+	t.mu.Unlock()
+	if !quiet {
+		t.o.Logger.Error("tiered storage fails; records stay on the disk until they are uploaded", "topic", t.p.Topic(), "partition", t.p.ID(), "err", err)
+	}
+}

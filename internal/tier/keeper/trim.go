@@ -1,0 +1,85 @@
+package keeper
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/broker/replica"
+	"blumfeld/internal/tier"
+)
+
+// Trim does all work for a partition that needs no bucket, so that a store which hangs does not stop retention.
+func (k *Keeper) Trim(ctx context.Context, p *replica.Partition) error {
+	t := k.term(p)
+	if t == nil {
+		return nil
+	}
+	if err := p.YieldToTier(); err != nil {
+		return err
+	}
+	if err := t.trim(ctx); !t.overtaken(err) {
+		return err
+	}
+	return nil
+}
+
+// overtaken reports whether an error comes from an election or a deletion during the step.
+func (t *term) overtaken(err error) bool {
+	return err != nil && (errors.Is(err, errOvertaken) || errors.Is(err, kerr.FencedLeaderEpoch) || errors.Is(err, kerr.OffsetOutOfRange) ||
+		t.p.CheckLeader(t.epoch) != nil)
+}
+
+func (t *term) trim(ctx context.Context) error {
+	adopted := t.adopted.Load() // before the pointer is read
+	v, err := t.look()
+	if err != nil {
+		return err
+	}
+	t.note(v)
+	switch {
+	case !v.policy.Enabled && !v.at.Live():
+		return nil
+	case !v.policy.Enabled && v.policy.DeleteOnDisable:
+		return t.switchOff(ctx, v)
+	}
+	start := max(v.at.Start, v.expired())
+	if err := t.DeleteRecords(ctx, t.p, t.epoch, start); err != nil {
+		return err
+	}
+	if uploaded := min(v.at.End, v.LastStable); adopted && v.at.Live() && v.policy.uploads() {
+		if start = max(start, v.policy.Local.end(v.local, uploaded, v.now)); v.full {
+			start = max(start, uploaded)
+		}
+	}
+	if start = min(start, v.HighWatermark); start <= v.LogStart {
+		return nil
+	}
+	if _, err := t.p.DeleteRecordsBefore(start); err != nil {
+		return err
+	}
+	_, err = t.p.Log().Retain(v.now.UnixMilli())
+	return err
+}
+
+// expired returns the start after total retention, as far as the pointer shows it. Copy looks at each object.
+func (v view) expired() int64 {
+	spans := v.pending
+	if v.at.HasRecords() {
+		spans = append([]tier.Span{v.at.Span}, spans...)
+	}
+	return min(v.policy.Total.end(spans, v.LogEnd, v.now), v.HighWatermark)
+}
+
+// switchOff records that all objects are garbage.
+func (t *term) switchOff(ctx context.Context, v view) error {
+	stamp := t.stamp()
+	if stamp.Compare(v.at.Stamp) <= 0 {
+		stamp = v.at.Stamp
+		stamp.Sequence++
+	}
+	return t.swap(ctx, v.at.Stamp, t.epoch, func(at tier.Pointer) tier.Pointer {
+		return tier.Pointer{Stamp: stamp, Off: true, Start: max(at.Start, v.LogStart)}
+	})
+}
