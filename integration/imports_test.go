@@ -21,7 +21,7 @@ var allowed = map[string][]string{
 	"":                         {"cli"},
 	"cli":                      {"cli/internal/checkup", "broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/internal/clientfile", "cli/internal/faults", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/units", "internal/version", "logstore/vfs", "security/jaas"}, // cli opens the store for the broker. A temporary broker never syncs its files
 	"cli/container":            {"broker/config", "broker/kafkadir", "security/certs", "security/jaas", "security/sasl"},                                                                                                                                                                                                                                                                                                                                                                 // kafkadir reads the node id of existing data
-	"broker":                   {"internal/bucket", "internal/tier/keeper", "broker/internal/reset", "internal/fault", "broker/internal/faults", "broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/mend", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota"},
+	"broker":                   {"internal/bucket", "internal/bucket/folder", "internal/bucket/s3", "internal/tier/keeper", "broker/internal/reset", "internal/fault", "broker/internal/faults", "broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/mend", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota"},
 	"compat/security":          {"compat/broker", "compat/kafka", "compat/report", "integration/process"},
 	"cli/secure":               {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "internal/atomicfile", "logstore/vfs", "security/certs", "security/jaas", "security/sasl"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
 	"cli/access":               {"admin", "cli/call", "cli/internal/clientfile", "cli/terminal", "internal/units", "security/acl"},
@@ -44,6 +44,8 @@ var allowed = map[string][]string{
 	"broker/trace":             {"broker/api", "broker/config", "protocol", "protocol/batch"}, // config says which values are secret
 	"integration/rawclient":    {"broker/network", "protocol/batch"},
 	"internal/bucket":          {},
+	"internal/bucket/folder":   {"internal/atomicfile", "internal/bucket"},
+	"internal/bucket/s3":       {"internal/bucket"},
 	"internal/tier":            {"internal/bucket"},
 	"internal/tier/keeper":     {"broker/replica", "controller", "controller/metadata", "internal/bucket", "internal/tier", "logstore", "protocol/batch"}, // not below broker, so that the simulation can run it
 	"internal/background":      {},
@@ -54,7 +56,7 @@ var allowed = map[string][]string{
 	"broker/replica":           {"internal/tier", "broker/internal/trail", "broker/replica/follow", "broker/replica/isr", "controller/metadata", "logstore", "protocol/batch"},
 	"broker/offsetlog":         {"broker/replica", "controller/group", "controller/metadata", "logstore", "protocol/batch"},                        // offsetlog stores the committed offsets of groups in partitions
 	"broker/markers":           {"broker/peer", "broker/replica", "controller/group", "controller/metadata", "controller/store", "controller/txn"}, // markers writes the end of a transaction to partitions and groups
-	"broker/config":            {"internal/spelling", "internal/textfile", "security/acl", "security/certs", "security/jaas", "security/login", "security/oauth", "security/quota", "security/sasl", "security/token"},
+	"broker/config":            {"internal/bucket", "internal/spelling", "internal/textfile", "security/acl", "security/certs", "security/jaas", "security/login", "security/oauth", "security/quota", "security/sasl", "security/token"},
 	"broker/config/provider":   {"broker/config"}, // apart from config, which reads no files: only cli may resolve placeholders
 	"broker/network":           {},
 	"broker/fetcher":           {"broker/config", "broker/peer", "broker/replica", "broker/throttle", "controller/metadata"},                                                                                                                                                                                                                                                                              // fetcher copies records from leaders to followers: the package replica has the followers, metadata names the leaders, and peer has the connections; config declares the property that throttles a follower
@@ -262,6 +264,8 @@ var allowed = map[string][]string{
 	"integration/workload":   {"integration/proxy", "integration/txncheck"}, // workload owns the clients of the tests with faults, and records their history for txncheck
 
 	"cli/internal/clientfile": {"broker/config", "internal/atomicfile", "security/certs", "security/jaas", "security/sasl"},
+
+	"internal/bucket/buckettest": {"internal/bucket"},
 }
 
 // everywhere lists the small packages that every package may import. Only tests and their tools need integration/wait.
@@ -438,7 +442,7 @@ func TestImportDirections(t *testing.T) {
 			}
 		}
 		check("imports", p.Imports, nil)
-		check("imports in its tests", slices.Concat(p.TestImports, p.XTestImports), allowedInTests[pkg])
+		check("imports in its tests", slices.Concat(p.TestImports, p.XTestImports), append([]string{"internal/bucket", "internal/bucket/buckettest"}, allowedInTests[pkg]...))
 		for _, path := range forbidden[pkg] {
 			if slices.Contains(p.Imports, path) {
 				t.Errorf("package %q imports %q, but it must not use files or connections", pkg, path)
