@@ -273,6 +273,8 @@ var everywhere = []string{"internal/background", "internal/backoff", "internal/h
 
 // allowedInTests lists additional packages that test files may import.
 var allowedInTests = map[string][]string{
+	"internal/tier/keeper": {"controller/store", "logstore/vfs"},
+
 	"broker/internal/evidence": {"broker/internal/trail"},
 
 	"broker/internal/strays": {"logstore/vfs"},
