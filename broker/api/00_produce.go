@@ -218,11 +218,11 @@ func produceOne(ctx context.Context, d *Deps, schemas *schemaCheck, version, ack
 	at, err := partition.Append(b, acks, v)
 	if err != nil {
 		if refusedByLog(err) {
-			op.LogStartOffset = partition.Log().Offsets().LogStart
+			op.LogStartOffset = partition.Offsets().LogStart
 		}
 		return pending{}, err
 	}
-	op.BaseOffset, op.LogAppendTime, op.LogStartOffset = at.BaseOffset, at.LogAppendTime, at.LogStart
+	op.BaseOffset, op.LogAppendTime, op.LogStartOffset = at.BaseOffset, at.LogAppendTime, partition.Start(at.LogStart)
 	return pending{Partition: partition, Appended: at, Result: op}, nil
 }
 

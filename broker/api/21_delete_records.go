@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -75,6 +76,7 @@ func deleteRecords(_ context.Context, d *Deps, r *Request) Reply {
 	}
 	deadline := r.Received.Add(time.Duration(in.TimeoutMillis) * time.Millisecond)
 	return Reply{Wait: func(ctx context.Context) Reply {
+		waits := deleteTiered(ctx, d, waits, deadline, out)
 		ctx, cancel := context.WithDeadline(ctx, deadline)
 		defer cancel()
 		awaitDeleted(ctx, waits, out)
@@ -82,12 +84,43 @@ func deleteRecords(_ context.Context, d *Deps, r *Request) Reply {
 	}}
 }
 
-// newStart is a partition whose leader has moved the log start in memory.
+// newStart is a partition whose leader has moved the log start in memory, unless it is tiered.
 type newStart struct {
 	partition            *replica.Partition
 	leaderEpoch          int32
 	low                  int64
+	tiered               bool
 	topicAt, partitionAt int // in the response
+}
+
+// leastTierWait lets a request with a short timeout take effect, as it does in other topics.
+const leastTierWait = 5 * time.Second
+
+func isTiered(p *replica.Partition) bool { return p.Log().Config().Tiered || p.Tier().Live() }
+
+// deleteTiered moves the starts of the tiered partitions, and returns all that have not failed. The metadata comes first: a local start
+// alone only says that the records are in the bucket.
+func deleteTiered(ctx context.Context, d *Deps, waits []newStart, deadline time.Time, out *kmsg.DeleteRecordsResponse) (moved []newStart) {
+	ctx, cancel := context.WithTimeout(ctx, max(time.Until(deadline), leastTierWait))
+	defer cancel()
+	for _, w := range waits {
+		p, o := w.partition, &out.Topics[w.topicAt].Partitions[w.partitionAt]
+		if w.tiered || isTiered(p) { // it can have become tiered meanwhile
+			err := d.Tier.DeleteRecords(ctx, p, w.leaderEpoch, w.low)
+			if errors.Is(err, kerr.FencedLeaderEpoch) || p.CheckLeader(w.leaderEpoch) != nil {
+				err = kerr.NotLeaderForPartition
+			} else if err == nil {
+				w.low, err = p.DeleteRecordsBefore(w.low)
+			}
+			if err != nil {
+				o.LowWatermark, o.ErrorCode = -1, code(err)
+				continue
+			}
+			w.low = p.Start(w.low)
+		}
+		o.LowWatermark, moved = w.low, append(moved, w)
+	}
+	return moved
 }
 
 // awaitDeleted waits until no crash and no failover can undo the deletions. The end of ctx does not interrupt this broker's fsync.
@@ -129,7 +162,9 @@ func deleteBelow(d *Deps, topic string, partition int32, offset int64) (newStart
 		if offset < 0 || offset > log.Offsets().HighWatermark {
 			return kerr.OffsetOutOfRange
 		}
-		done.low, err = p.DeleteRecordsBefore(offset)
+		if done.low, done.tiered = offset, isTiered(p); !done.tiered {
+			done.low, err = p.DeleteRecordsBefore(offset)
+		}
 		return err
 	})
 	if err != nil {

@@ -107,7 +107,7 @@ func (p Reporter) addLogs(r *doctor.Report, rights private.Rights) {
 			if err != nil {
 				continue
 			}
-			at := partition.Log().Offsets()
+			at := partition.Offsets()
 			marks, written := partition.Trail().Marks()
 			l := doctor.Log{Partition: int32(i), Start: at.LogStart, Stable: at.LastStable, End: at.HighWatermark, Written: min(written, at.HighWatermark)}
 			for _, m := range marks {
