@@ -30,7 +30,7 @@ const manyPartitions = 1000
 // startBroker starts the remaining parts of a node with the role broker.
 func (n *node) startBroker(ctx context.Context) (Started, error) {
 	v, live := n.Values, settings.NewLive(n.Values, n.controller.Image)
-	n.bucket = n.openBucket()
+	n.bucket = n.openOwnBucket()
 	p := n.newPartitions(live)
 	n.parts.push(n.cluster.Stop)
 	n.parts.push(p.replication.Close)

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"blumfeld/broker/api"
@@ -11,17 +10,8 @@ import (
 	"blumfeld/broker/throttle"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/backoff"
-	"blumfeld/internal/bucket"
 	"blumfeld/internal/tier/keeper"
 )
-
-// openBucket sends no request: a store that is down must not stop the start.
-func (c *Config) openBucket() bucket.Store {
-	if c.Bucket != nil {
-		return c.Bucket
-	}
-	return bucket.Absent{Err: errors.New("this broker has no tiered storage: start it with --tier")}
-}
 
 // addTier prepares the work for tiered topics. It is also needed without a bucket, because their retention is a part of it.
 func (n *node) addTier(deps *api.Deps, live *settings.Live) {

@@ -56,6 +56,7 @@ type flags struct {
 	join       joinFlags
 	file       string
 	container  bool
+	tier       string
 	console    string
 	trace      string
 	debug      string
@@ -83,6 +84,7 @@ func newFlags(getenv func(string) string) *flags {
 		"if standard input is a pipe; then it deletes the directory")
 	f.BoolVar(&f.secure, "secure", false, "TLS, passwords and ACLs for a single node or with --join: create a certificate and the user admin, and write the configuration "+
 		"for clients to the folder client of the data directory")
+	f.StringVar(&f.tier, "tier", "", "tiered storage: topics with remote.storage.enable keep their old records in s3://BUCKET/PREFIX or file:///FOLDER")
 	f.addJoinFlags()
 	f.addFaultFlags()
 	f.StringVar(&f.file, "config", "", "read broker properties from this file; flags override its values; a broker also takes the file as its operand, like kafka-server-start")
@@ -176,6 +178,9 @@ func (f *flags) gather(o *options, file config.Properties, env environment) erro
 		if f.Changed(strings.ReplaceAll(key, ".", "-")) {
 			o.properties[key] = *value
 		}
+	}
+	if f.Changed("tier") {
+		o.properties[config.Tier.Name()] = f.tier
 	}
 	for _, arg := range f.overrides {
 		key, value, err := config.ParseOverride(arg)

@@ -25,7 +25,7 @@ func require(ok bool, text string) error {
 // check checks the rules over several keys, like Kafka's KafkaConfig. It does not check the single values: Parse and
 // the handlers of configuration requests do this before they call `check`.
 func (v Values) check() []error {
-	errs := slices.DeleteFunc(slices.Concat(v.checkNode(), []error{v.checkQuorum()}, v.checkLogs(), v.checkConnections(), v.checkGroups()),
+	errs := slices.DeleteFunc(slices.Concat(v.checkNode(), []error{v.checkQuorum(), v.checkBucket()}, v.checkLogs(), v.checkConnections(), v.checkGroups()),
 		func(err error) bool { return err == nil })
 	if _, err := v.Listeners(); err != nil {
 		errs = append(errs, err)

@@ -1,0 +1,43 @@
+package broker
+
+import (
+	"errors"
+
+	"blumfeld/broker/config"
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/bucket"
+	"blumfeld/internal/bucket/folder"
+)
+
+// openBucket returns the store for a command. It sends no request: a store that is down must not stop a start.
+func (c *Config) openBucket() bucket.Store { return c.newBucket(func() bool { return false }) }
+
+// openOwnBucket is openBucket for a running broker, which creates a folder until its cluster has uploaded something.
+func (n *node) openOwnBucket() bucket.Store {
+	return n.newBucket(func() bool { return !config.TierReadOnly.Of(n.Values) && !hasUploads(n.controller.Image()) })
+}
+
+func (c *Config) newBucket(unused func() bool) bucket.Store {
+	if c.Bucket != nil {
+		return c.Bucket
+	}
+	at, err := bucket.ParseAddress(config.Tier.Of(c.Values))
+	if err != nil { // the configuration has refused each wrong address but the empty one
+		return bucket.Absent{Err: errors.New("this broker has no tiered storage: start it with --tier")}
+	}
+	if at.Folder != "" {
+		return folder.Open(at.Folder, unused)
+	}
+	return bucket.Absent{Err: errors.ErrUnsupported}
+}
+
+func hasUploads(image *metadata.Image) bool {
+	for t := range image.Topics() {
+		for p := range len(t.Partitions) {
+			if image.Tier(t.ID, int32(p)).Live() {
+				return true
+			}
+		}
+	}
+	return image.TierOwner().ReadOnly
+}

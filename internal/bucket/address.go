@@ -1,0 +1,54 @@
+package bucket
+
+import (
+	"errors"
+	"io/fs"
+	"net/url"
+	"path"
+	"strings"
+	"unicode"
+)
+
+// Address says where a store is.
+type Address struct {
+	Folder string // or "" for S3
+	Bucket string
+	Prefix string // empty, or ends with a slash
+}
+
+// A URL is shown in many places, so one that could contain credentials is refused, and no error repeats it.
+const noCredentials = "a URL with @, ? or # is refused, because it could show credentials: use AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the properties blumfeld.tier.*"
+
+// ParseAddress reads s3://BUCKET/PREFIX or file:///FOLDER. Like AWS's tools, it takes a percent sign literally.
+func ParseAddress(text string) (Address, error) {
+	if folder, ok := strings.CutPrefix(text, "file:///"); ok && path.Clean("/"+folder) != "/" {
+		return Address{Folder: path.Clean("/" + folder)}, nil
+	}
+	if strings.ContainsAny(text, "@?#") {
+		return Address{}, errors.New(noCredentials)
+	}
+	rest, ok := strings.CutPrefix(text, "s3://")
+	name, prefix, _ := strings.Cut(strings.TrimRight(rest, "/"), "/")
+	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_"
+	switch {
+	case !ok || strings.Trim(name, ".") == "" || len(name) > 255 || strings.Trim(name, letters) != "":
+		return Address{}, errors.New("write s3://BUCKET/PREFIX or file:///FOLDER; the address of a server belongs in blumfeld.tier.endpoint")
+	case prefix == "":
+		return Address{Bucket: name}, nil
+	case len(prefix) > 512 || prefix == "." || !fs.ValidPath(prefix) || strings.ContainsFunc(prefix, unicode.IsControl): // a whole key can have 1,024 bytes
+		return Address{}, errors.New("the prefix must consist of names and single slashes, and have at most 512 bytes")
+	}
+	return Address{Bucket: name, Prefix: prefix + "/"}, nil
+}
+
+// ParseEndpoint reads the URL of a server that speaks S3.
+func ParseEndpoint(text string) (*url.URL, error) {
+	if strings.ContainsAny(text, "@?#") {
+		return nil, errors.New(noCredentials)
+	}
+	u, err := url.Parse(strings.TrimRight(text, "/"))
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+		return nil, errors.New("write https://HOST or http://HOST:PORT")
+	}
+	return u, nil
+}

@@ -1,0 +1,139 @@
+// Package folder owns a store whose objects are files, usually on a mount that all brokers share. It must not know what the objects mean.
+//
+// A mount point without its mount is an empty folder. So the root of a store is never empty, and an empty one is an error.
+package folder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"blumfeld/internal/atomicfile"
+)
+
+const (
+	partial   = ".partial" // has the files that are being written
+	lostFound = "lost+found"
+	// Others get no access, because objects have records and the verifiers of passwords.
+	folderMode, fileMode = 0o770, 0o660
+
+	deadline = 2 * time.Minute
+	maxCalls = 64 // each call on a hanging mount keeps a thread
+)
+
+// Store implements bucket.Store.
+type Store struct {
+	root    string
+	unused  func() bool
+	calls   chan struct{}
+	seen    atomic.Bool  // the root has been there
+	writes  atomic.Bool  // a store that only reads does not tidy up
+	tidied  atomic.Int64 // in seconds since 1970
+	buffers sync.Pool
+}
+
+// Open touches no file. The first call prepares a missing or empty root if `unused` says that nothing can be stored there yet.
+func Open(root string, unused func() bool) *Store {
+	return &Store{root: root, unused: unused, calls: make(chan struct{}, maxCalls)}
+}
+
+// call runs `do` in a goroutine, and abandons it when the time is over: nothing can interrupt a system call on a hanging mount. So `do` must
+// not touch the caller's memory.
+func call[T any](ctx context.Context, s *Store, key string, do func(*os.Root) (T, error)) (value T, err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("file://%s/%s: %w", s.root, key, err)
+		}
+	}()
+	if ctx.Err() != nil {
+		return value, ctx.Err()
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, deadline, errors.New("the file system does not answer"))
+	defer cancel()
+	select {
+	case s.calls <- struct{}{}:
+	case <-ctx.Done():
+		return value, context.Cause(ctx)
+	}
+	var result T
+	done := make(chan error, 1)
+	go func() {
+		root, err := s.open()
+		if err == nil {
+			result, err = do(root)
+			root.Close()
+		}
+		<-s.calls
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return result, err
+	case <-ctx.Done():
+		return value, context.Cause(ctx)
+	}
+}
+
+var errNoRoot = errors.New("the folder of --tier is missing or empty: mount the same one on every broker")
+
+// open returns the root. A call that has it stays on this file system, even if that is unmounted meanwhile.
+func (s *Store) open() (*os.Root, error) {
+	seen := s.seen.Load()
+	root, err := s.openFilled()
+	if err == errNoRoot && !seen && s.unused() {
+		if err = makeRoot(filepath.Join(s.root, partial)); err == nil {
+			root, err = s.openFilled()
+		}
+	}
+	if err == nil {
+		s.seen.Store(true)
+	}
+	return root, err
+}
+
+func (s *Store) openFilled() (*os.Root, error) {
+	root, err := os.OpenRoot(s.root)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, errNoRoot
+	} else if err != nil {
+		return nil, err
+	}
+	if _, err := root.Lstat(partial); err == nil {
+		return root, nil
+	}
+	dir, err := root.Open(".") // a copy of a store can lack hidden and empty folders
+	if err == nil {
+		defer dir.Close()
+		var names []string
+		if names, err = dir.Readdirnames(2); err == io.EOF || slices.Equal(names, []string{lostFound}) {
+			err = errNoRoot
+		}
+	}
+	if err != nil {
+		root.Close()
+		return nil, err
+	}
+	return root, nil
+}
+
+// makeRoot is a durable os.MkdirAll.
+func makeRoot(dir string) error {
+	parent := filepath.Dir(dir)
+	if _, err := os.Stat(parent); errors.Is(err, fs.ErrNotExist) {
+		if err := makeRoot(parent); err != nil {
+			return err
+		}
+	}
+	if err := os.Mkdir(dir, folderMode); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return atomicfile.SyncDir(parent)
+}
