@@ -100,6 +100,9 @@ func planDeleteTopic(img *metadata.Image, t *metadata.Topic) *change {
 	ops := []store.Op{store.Delete(metadata.TopicKey(t.Name)), store.DeletePrefix(metadata.TopicPartitionsPrefix(t.ID)), store.Delete(metadata.TopicConfigKey(t.ID))}
 	if img.Tiered(t) {
 		ops = append(ops, metadata.DeleteTier(t.ID))
+		if o := img.TierOwner(); !o.ReadOnly {
+			ops = append(ops, metadata.TierDeletion{Topic: t.ID, Generation: o.Generation}.Record())
+		}
 	}
 	if guard, ok := metadata.NameGuardKey(t.Name); ok {
 		ops = append(ops, store.Delete(guard))

@@ -11,10 +11,10 @@ func NamesBroker(key string) bool {
 // give twice.
 func IsIdentity(key string) bool {
 	switch key {
-	case formatKey, clusterIDKey, ProducerIDsKey, SecretKey, rosterKey:
+	case formatKey, clusterIDKey, ProducerIDsKey, SecretKey, rosterKey, tierOwnerKey:
 		return true
 	}
-	return NamesBroker(key) || strings.HasPrefix(key, nodesPrefix)
+	return NamesBroker(key) || strings.HasPrefix(key, nodesPrefix) || strings.HasPrefix(key, TierStatePrefix)
 }
 
 // GrantsAccess reports whether a key belongs to a user or an ACL.

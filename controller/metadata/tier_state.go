@@ -1,0 +1,58 @@
+package metadata
+
+import (
+	"strconv"
+	"strings"
+
+	"blumfeld/controller/store"
+)
+
+// These keys are not below Prefix, because no Image needs them.
+const (
+	// TierStatePrefix begins the other two.
+	TierStatePrefix = "tier/"
+	// TierLineageKey has random text, which tells this metadata from other metadata with the same cluster id.
+	TierLineageKey = TierStatePrefix + "lineage"
+	// TierDeletionsPrefix begins the key of each TierDeletion.
+	TierDeletionsPrefix = TierStatePrefix + "deleted/"
+)
+
+// TierDeletion says that the objects of a deleted topic must go, if the cluster still owns the bucket in this generation.
+type TierDeletion struct {
+	Topic      [16]byte
+	Generation int64
+}
+
+// Record returns the write that stores the deletion.
+func (d TierDeletion) Record() store.Op {
+	return store.Put(TierDeletionsPrefix+FormatID(d.Topic), strconv.AppendInt(nil, d.Generation, 10))
+}
+
+// TierDeletions returns the readable deletions among keys.
+func TierDeletions(kvs []store.KV) (all []TierDeletion) {
+	for _, kv := range kvs {
+		id, ok := ParseID(strings.TrimPrefix(kv.Key, TierDeletionsPrefix))
+		if generation, err := strconv.ParseInt(string(kv.Value), 10, 64); ok && err == nil {
+			all = append(all, TierDeletion{id, generation})
+		}
+	}
+	return all
+}
+
+// ForBucket returns a key as a snapshot in the bucket has it: without nodes and secrets, and with only those settings of brokers that `keep`
+// accepts. ok is false if the key stays out.
+func ForBucket(kv store.KV, keep func(setting string) bool) (value []byte, ok bool) {
+	switch key := kv.Key; {
+	case key == SecretKey, key == VotersKey, key == ControllerKey, key == rosterKey, NamesBroker(key), admitsNodes(key), strings.HasPrefix(key, nodesPrefix):
+		return nil, false
+	case strings.HasPrefix(key, brokerConfigsPrefix):
+		configs, err := decodeConfigs(kv.Value)
+		for name := range configs {
+			if name == DrainKey || name == cordonKey || !keep(name) {
+				delete(configs, name)
+			}
+		}
+		return EncodeConfigs(configs), err == nil && len(configs) > 0
+	}
+	return kv.Value, true
+}
