@@ -44,7 +44,7 @@ func offlineConfig(t *testing.T, dir string, s store.Store) Config {
 // written five records to partition 0, and DeleteRecords has deleted offsets 0 and 1. The
 // group "g" has committed offset 3. Blumfeld writes the logs, and this function writes the
 // metadata and the topic __consumer_offsets as Kafka does.
-func kafkaDirectory(t *testing.T) (dir string, id [16]byte) {
+func kafkaDirectory(t *testing.T, switchedOn ...string) (dir string, id [16]byte) {
 	t.Helper()
 	dir = t.TempDir()
 	r := run(t, realFiles{}, config.Properties{"log.dirs": dir, "offsets.topic.num.partitions": "1"}, store.NewMem())
@@ -89,7 +89,11 @@ func kafkaDirectory(t *testing.T) (dir string, id [16]byte) {
 		m.Add(record(3, append(kbin.AppendInt32(nil, n), id[:]...)))
 	}
 	m.Add(record(3, append(kbin.AppendInt32(nil, 0), offsetsID[:]...)))
-	for key, value := range map[string]string{"max.message.bytes": "777777", "no.such.key": "x"} {
+	configs := map[string]string{"max.message.bytes": "777777", "no.such.key": "x"}
+	for _, key := range switchedOn {
+		configs[key] = "true"
+	}
+	for key, value := range configs {
 		f := kbin.AppendCompactString([]byte{2}, "t")
 		m.Add(record(4, kbin.AppendCompactString(kbin.AppendCompactString(f, key), value)))
 	}

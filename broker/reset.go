@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"blumfeld/broker/config"
 	"blumfeld/broker/internal/faults"
 	"blumfeld/broker/internal/reset"
 	"blumfeld/broker/server"
@@ -87,6 +88,9 @@ func (n *node) serveReset(w http.ResponseWriter, r *http.Request) {
 
 // askReset ends this node. The answer follows when the next one serves.
 func (n *node) askReset(w http.ResponseWriter, r *http.Request) error {
+	if config.Tier.Of(n.Values) != "" {
+		return errors.New("a broker with --tier cannot be reset, because its bucket would bring records back: delete the topics instead")
+	}
 	for _, dir := range n.dirs.All {
 		if err := dir.Offline(); err != nil {
 			return fmt.Errorf("log directory %s is offline: %w", dir.Path(), err)

@@ -161,7 +161,7 @@ func TestCreatedConfiguration(t *testing.T) {
 		[]string{"internal.segment.bytes=100 1", "min.insync.replicas=1 3", "segment.bytes=2000000 1", "38"})
 	f.log.take("")
 	ask[*kmsg.CreateTopicsResponse](f, createTopicsRequest(7, wanted("t", 1, 1, "remote.log.copy.disable", "true", "retention.ms", "5")))
-	equal(t, "log lines about keys without effect", f.log.take("effect"), []string{`"the broker accepts this key, but it has no effect" key=remote.log.copy.disable resource=topic name=t`})
+	equal(t, "log lines about keys without effect", f.log.take("effect"), nil)
 }
 
 // TestTopicOperationsWithoutTimeout checks that the broker refuses an operation with a timeout of 0 or less, as in

@@ -193,10 +193,10 @@ func TestAlterConfigsWithoutEffect(t *testing.T) {
 		change string
 		want   []string
 	}{
-		{"2:t retention.ms = 5;remote.log.copy.disable = true", []string{none + "key=remote.log.copy.disable resource=topic name=t"}},
-		{"2:t remote.log.copy.disable = false", nil}, // Kafka's default
-		{"2:t remote.log.copy.disable x ", nil},
-		{"2:t remote.log.copy.disable = x", nil}, // refused
+		{"2:t retention.ms = 5;remote.log.copy.disable = true", nil},
+		{"4:1 num.io.threads = 8", nil}, // Kafka's default
+		{"4:1 num.io.threads x ", nil},
+		{"4:1 num.io.threads = x", nil}, // refused
 		{"4:1 num.io.threads = 9", []string{none + "key=num.io.threads resource=broker name=1"}},
 		{"4: log.retention.ms = 5000", nil},
 		{"4: log.retention.mss = 5000", []string{unknown + ` (did you mean log.retention.ms?)" key=log.retention.mss resource=broker name=""`}},

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"strconv"
 
@@ -22,7 +23,7 @@ func ConfigRules(values config.Values, nodeID int32, image func() *metadata.Imag
 		effective := EffectiveConfig(values, nodeID, image())
 		switch r.Type {
 		case metadata.ResourceBroker:
-			return effective.ValidateBrokerDynamic(r.Name != "", configs)
+			return cmp.Or(effective.ValidateBrokerDynamic(r.Name != "", configs), checkTierDefaults(values, nodeID, image(), r.Name != "", configs))
 		case metadata.ResourceGroup:
 			return effective.ValidateGroup(configs)
 		case metadata.ResourceClientMetrics:
@@ -35,7 +36,7 @@ func ConfigRules(values config.Values, nodeID int32, image func() *metadata.Imag
 		if key := config.RegistryKeyIn(configs); key != "" && image().Format() < metadata.Format4 {
 			return config.Error(key + " cannot be set before all nodes of the cluster are updated, because older brokers would ignore it.")
 		}
-		return effective.ValidateTopic(configs)
+		return cmp.Or(effective.ValidateTopic(configs), checkTierOfTopic(effective, image(), r.Name, configs))
 	}
 	// Client-metrics resources also have keys of the type LIST. Clients can set such a
 	// key, but they cannot append to it. So listDefault does not know these keys.

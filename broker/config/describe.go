@@ -28,7 +28,7 @@ type Synonym struct {
 // DescribeBroker returns the keys of this broker in alphabetical order. The argument is the list of the wanted keys.
 // An empty list means all keys.
 func (v Values) DescribeBroker(only []string) []Entry {
-	v = v.inEffect()
+	v = v.inEffect().withTierSwitch()
 	keys := shown(BrokerDefs(), nil)
 	for _, l := range v.layers() {
 		for key := range l.values {
@@ -155,7 +155,7 @@ func describe(keys map[string]bool, only []string, entry func(key string) Entry)
 func shown(t *Defs, set map[string]string) map[string]bool {
 	keys := map[string]bool{}
 	for d := range t.All() {
-		if !d.Internal && !d.ofRegistry {
+		if !d.Internal && !d.ofRegistry && d != TopicTierUploadMs.def { // Kafka lacks those
 			keys[d.Name] = true
 		}
 	}

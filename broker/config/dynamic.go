@@ -164,53 +164,6 @@ func (v Values) checkConnectionLimits() string {
 	return ""
 }
 
-// checkLocalRetention returns an error message if log.local.retention.* is larger than
-// log.retention.*. With tiered storage, the first limits the data on the broker's own disk. The
-// second limits all data, on the disk and in the remote storage.
-func (v Values) checkLocalRetention() string {
-	for _, c := range []struct {
-		key, local BrokerKey[int64]
-		total      int64
-	}{
-		{LogRetentionMs, LogLocalRetentionMs, TopicRetentionMs.Of(v, nil)},
-		{LogRetentionBytes, LogLocalRetentionBytes, LogRetentionBytes.Of(v)},
-	} {
-		local := c.local.Of(v)
-		if c.total < 0 || local == -2 {
-			continue
-		}
-		text := fmt.Sprintf("Invalid value %d for configuration %s: Value must not be", local, c.local.Name())
-		if local == -1 {
-			return fmt.Sprintf("%s -1 as %s value is set as %d.", text, c.key.Name(), c.total)
-		} else if local > c.total {
-			return fmt.Sprintf("%s more than %s property value: %d", text, c.key.Name(), c.total)
-		}
-	}
-	return ""
-}
-
-// checkCopyLag returns an error message if log.remote.copy.lag.* is larger than
-// log.local.retention.*. Otherwise the broker's own disk would have to delete segments before they
-// are copied to the remote storage.
-func (v Values) checkCopyLag() string {
-	for _, c := range []struct {
-		key, local BrokerKey[int64]
-		total      int64
-	}{
-		{LogRemoteCopyLagMs, LogLocalRetentionMs, TopicRetentionMs.Of(v, nil)},
-		{LogRemoteCopyLagBytes, LogLocalRetentionBytes, LogRetentionBytes.Of(v)},
-	} {
-		lag, local := c.key.Of(v), c.local.Of(v)
-		if local == -2 {
-			local = c.total
-		}
-		if lag > 0 && local >= 0 && lag > local {
-			return fmt.Sprintf("Invalid value %d for configuration %s: Value must not exceed %s (effective value: %d)", lag, c.key.Name(), c.local.Name(), local)
-		}
-	}
-	return ""
-}
-
 // ValidateBrokerDynamic returns an error if a key cannot be set dynamically to the
 // value. If perBroker is true, the setting is for one broker. Otherwise it is for
 // all brokers.

@@ -56,7 +56,7 @@ func TestReference(t *testing.T) {
 
 	p.WriteString("\n## Properties without an effect\n\nThe broker validates, stores and reports these properties. It logs a warning if one " +
 		"does not have its default.\n" +
-		"DescribeConfigs has their descriptions. Only `remote.storage.enable=true` is refused.\n")
+		"DescribeConfigs has their descriptions.\n")
 	p.table("### Broker, no effect", "property", "type", "default", "update")
 	for _, d := range brokerProperties(false) {
 		p.row(code(d.Name), typeText(d), defaultOf(d), updateText(d))
@@ -65,6 +65,9 @@ func TestReference(t *testing.T) {
 		title string
 		defs  *Defs
 	}{{"Topic", TopicDefs()}, {"Group", GroupDefs()}, {"Client metrics", ClientMetricsDefs()}} {
+		if len(properties(false, r.defs)) == 0 {
+			continue
+		}
 		p.table("### "+r.title+", no effect", "property", "type", "default")
 		for _, d := range properties(false, r.defs) {
 			p.row(code(d.Name), typeText(d), defaultOf(d))

@@ -2,8 +2,8 @@ package config
 
 // The keys of remote (tiered) storage.
 var (
-	_ = brokerKey[bool]("remote.log.storage.system.enable", "false", Rule{}, Medium, ReadOnly,
-		"Whether the broker can store segments in remote (tiered) storage.", noEffect)
+	remoteLogStorageSystemEnable = brokerKey[bool]("remote.log.storage.system.enable", "false", Rule{}, Medium, ReadOnly,
+		"Whether the broker can store segments in remote (tiered) storage. It shows whether blumfeld.tier is set.", noEffect)
 	_ = brokerKey[string]("remote.log.storage.manager.class.name", null, Rule{kind: notEmpty}, Medium, ReadOnly,
 		"The Java class that reads and writes remote segments.", noEffect)
 	_ = brokerKey[string]("remote.log.storage.manager.class.path", null, Rule{}, Medium, ReadOnly,

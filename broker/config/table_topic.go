@@ -63,6 +63,8 @@ var (
 		"The replicas that fetch at follower.replication.throttled.rate when they are followers, as partition:broker pairs. * means all replicas.")
 	TopicRemoteStorageEnable = topicKey[bool]("remote.storage.enable", "false", Rule{}, Medium,
 		"Whether the segments of the topic are copied to remote (tiered) storage.")
+	TopicTierUploadMs = topicKey[int]("blumfeld.tier.upload.ms", "300000", atLeast(100), Medium,
+		"The time within which a record is uploaded although its segment is not full, in milliseconds.", from(TierUploadMs))
 	TopicLocalRetentionMs = topicKey[int64]("local.retention.ms", "-2", atLeast(-2), Medium,
 		"The age at which the broker deletes the local copy of a segment that is also in remote storage, in milliseconds. -2 means retention.ms.", from(LogLocalRetentionMs))
 	TopicLocalRetentionBytes = topicKey[int64]("local.retention.bytes", "-2", atLeast(-2), Medium,

@@ -164,8 +164,8 @@ func (v Values) ValidateTopic(overrides map[string]string) error {
 		return errorf("conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)",
 			c.MinCompactionLagMs, c.MaxCompactionLagMs)
 	}
-	if c.RemoteStorage && Tier.Of(v) == "" {
-		return errorf("Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
+	if err := v.checkTieredTopic(overrides); err != nil {
+		return err
 	}
 	if err := v.checkDeadLetters(overrides); err != nil {
 		return err

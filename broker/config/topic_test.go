@@ -200,8 +200,8 @@ func TestWithoutEffect(t *testing.T) {
 		{TopicDefs(), "retention.ms", "5", ""},
 		{TopicDefs(), "internal.segment.bytes", "5", ""},
 		{TopicDefs(), "compression.type", "gzip", ""},
-		{TopicDefs(), "remote.log.copy.disable", "true", idle},
-		{TopicDefs(), "remote.log.copy.disable", " FALSE", ""}, // the default
+		{TopicDefs(), "remote.log.copy.disable", "true", ""},
+		{BrokerDefs(), "num.io.threads", " 8", ""}, // the default
 		{TopicDefs(), "leader.replication.throttled.replicas", "*", ""},
 		{BrokerDefs(), "num.io.threads", "9", idle},
 		{BrokerDefs(), "num.io.threads", "8", ""},

@@ -194,6 +194,13 @@ func (im *importer) configs(t kafkadir.Topic) map[string]string {
 		}
 		accepted[key] = t.Configs[key]
 	}
+	if tiered := config.TopicRemoteStorageEnable; tiered.Of(im.n.Values, accepted) {
+		fmt.Fprintf(im.out, "not imported: the records of topic %s that only Kafka's remote storage has\n", t.Name)
+		if config.Tier.Of(im.n.Values) == "" || metadata.IsInternalTopic(t.Name) {
+			fmt.Fprintf(im.out, "not imported: %s=true of topic %s, which needs --tier\n", tiered.Name(), t.Name)
+			delete(accepted, tiered.Name())
+		}
+	}
 	return accepted
 }
 

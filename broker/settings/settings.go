@@ -34,7 +34,7 @@ func Log(c config.TopicConfig) logstore.Config {
 		MaxCompactionLagMs:   c.MaxCompactionLagMs,
 		DeleteRetentionMs:    c.DeleteRetentionMs,
 		MinCleanableRatio:    c.MinCleanableDirtyRatio,
-		Compact:              c.Compact,
+		Compact:              c.Compact && !c.RemoteStorage, // a default in the properties file passes no check
 		Delete:               c.Delete,
 		LogAppendTime:        c.LogAppendTime,
 		TimestampBeforeMaxMs: c.TimestampBeforeMaxMs,

@@ -1,8 +1,6 @@
 package settings
 
 import (
-	"time"
-
 	"blumfeld/broker/config"
 	"blumfeld/internal/tier/keeper"
 )
@@ -22,7 +20,7 @@ func TierPolicy(v config.Values, overrides map[string]string) keeper.Policy {
 		DeleteOnDisable: config.TopicRemoteLogDeleteOnDisable.Of(v, overrides),
 		Total:           keeper.Limits{Ms: -1, Bytes: -1},
 		Local:           keeper.Limits{Ms: or(c.LocalRetentionMs, -2, c.RetentionMs), Bytes: or(c.LocalRetentionBytes, -2, c.RetentionBytes)},
-		Within:          time.Duration(config.TierUploadMs.Of(v)) * time.Millisecond,
+		Within:          config.Millis(config.TopicTierUploadMs.Of(v, overrides)),
 	}
 	if c.Delete {
 		p.Total = keeper.Limits{Ms: c.RetentionMs, Bytes: c.RetentionBytes}
