@@ -7,6 +7,7 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/bucket/folder"
+	"blumfeld/internal/bucket/s3"
 )
 
 // openBucket returns the store for a command. It sends no request: a store that is down must not stop a start.
@@ -14,7 +15,11 @@ func (c *Config) openBucket() bucket.Store { return c.newBucket(func() bool { re
 
 // openOwnBucket is openBucket for a running broker, which creates a folder until its cluster has uploaded something.
 func (n *node) openOwnBucket() bucket.Store {
-	return n.newBucket(func() bool { return !config.TierReadOnly.Of(n.Values) && !hasUploads(n.controller.Image()) })
+	b := n.newBucket(func() bool { return !config.TierReadOnly.Of(n.Values) && !hasUploads(n.controller.Image()) })
+	if remote, ok := b.(*s3.Store); ok {
+		n.parts.push(remote.Close)
+	}
+	return b
 }
 
 func (c *Config) newBucket(unused func() bool) bucket.Store {
@@ -28,7 +33,15 @@ func (c *Config) newBucket(unused func() bool) bucket.Store {
 	if at.Folder != "" {
 		return folder.Open(at.Folder, unused)
 	}
-	return bucket.Absent{Err: errors.ErrUnsupported}
+	v := c.Values
+	o := s3.Options{
+		Bucket: at.Bucket, Prefix: at.Prefix, Endpoint: config.TierEndpoint.Of(v), Region: config.TierRegion.Of(v), InstanceRole: config.TierInstanceRole.Of(v),
+		AccessKeyID: string(config.TierAccessKeyID.Of(v)), SecretAccessKey: string(config.TierSecretAccessKey.Of(v)),
+	}
+	if inPath, set := config.TierPathStyle.Lookup(v); set {
+		o.PathStyle = &inPath
+	}
+	return s3.Open(o)
 }
 
 func hasUploads(image *metadata.Image) bool {
