@@ -31,6 +31,8 @@ const manyPartitions = 1000
 func (n *node) startBroker(ctx context.Context) (Started, error) {
 	v, live := n.Values, settings.NewLive(n.Values, n.controller.Image)
 	n.bucket = n.openOwnBucket()
+	var s *server.Server
+	n.addReader(live, func() { s.Reclaim() })
 	p := n.newPartitions(live)
 	n.parts.push(n.cluster.Stop)
 	n.parts.push(p.replication.Close)
@@ -46,7 +48,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	n.addTier(deps, live)
 	mender := n.addMender(deps, live)
 	n.certificates.Apply(live.Apply(n.controller.Image())) // the pages must know which listeners ask for certificates
-	s := n.newServer(deps, func(s *server.Server) http.Handler {
+	s = n.newServer(deps, func(s *server.Server) http.Handler {
 		return n.pages(s, site, p.set, n.brokerMetrics(p.set, c, brokers), schemas)
 	})
 
@@ -129,6 +131,7 @@ func (n *node) newPartitions(live *settings.Live) *partitions {
 		RolesChanged: func(i *metadata.Image) { p.replication.Apply(i) },
 		Opened:       n.dirs.Inventory.Opened,
 		MaxLag:       time.Duration(config.ReplicaLagTimeMaxMs.Of(v)) * time.Millisecond,
+		Remote:       n.reader,
 		Contact:      n.cluster.Contact(),
 		Logger:       n.Logger,
 	})

@@ -31,6 +31,7 @@ import (
 	"blumfeld/controller/store"
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/tier/keeper"
+	"blumfeld/internal/tier/reader"
 	"blumfeld/logstore"
 )
 
@@ -62,6 +63,7 @@ type node struct {
 	store        store.Store
 	bucket       bucket.Store
 	keeper       *keeper.Keeper
+	reader       *reader.Reader
 	controller   *controller.Controller
 	following    atomic.Pointer[controller.Controller] // `controller`, for goroutines that begin before it exists
 	noVote       atomic.Bool                           // see VoterOptions.NoVote

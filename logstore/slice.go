@@ -16,14 +16,15 @@ type Slice struct {
 	// Aborted lists the aborted transactions that overlap the offsets of these batches. Only ReadCommitted sets it.
 	Aborted []AbortedTxn
 
-	file    *handle // nil if the bytes are in `copied`
-	copied  []byte
-	pos     int64
-	n       int
-	warm    bool
-	end     int64    // all offsets in the Slice are below `end`
-	segment *segment // for errors
-	log     *Log
+	file     *handle // nil if the bytes are in `copied`
+	copied   []byte
+	pos      int64
+	n        int
+	warm     bool
+	end      int64    // all offsets in the Slice are below `end`
+	segment  *segment // for errors
+	log      *Log
+	released func()
 }
 
 // Len returns the size in bytes.
@@ -101,8 +102,14 @@ func (s *Slice) Release() {
 	if s.file != nil {
 		s.file.release()
 	}
+	if s.released != nil {
+		s.released()
+	}
 	*s = Slice{}
 }
+
+// OnRelease lets the owner of the bytes in a [SliceOf] learn when they are no longer needed.
+func (s *Slice) OnRelease(f func()) { s.released = f }
 
 // maxCopiedBytes is the maximum size of a Slice that is copied when many files are open. One response can have Slices
 // of all logs, and they must not keep all files open.

@@ -50,11 +50,7 @@ func fetch(_ context.Context, d *Deps, r *Request) Reply {
 	}
 	op.authorize()
 	op.noteTopics()
-	if in.MaxWaitMillis <= 0 || len(op.wanted) == 0 && op.session == nil {
-		op.read()
-		return op.finish()
-	}
-	if op.read() {
+	if ready := op.read() || in.MaxWaitMillis <= 0 || len(op.wanted) == 0 && op.session == nil; !op.awaitsRemote() && ready {
 		return op.finish()
 	}
 	// There are not enough records yet, so the response has to wait. Do not keep slices of
@@ -144,10 +140,12 @@ type fetchOp struct {
 	byID          bool // the request has topic ids, not topic names
 	deadline      time.Time
 	waited        bool
+	probes        bool // the client expects no wait, but tiered storage needs one
 
-	found  []fetched // the results, in the order of `wanted`
-	bytes  int       // record bytes in `found`
-	failed int       // results with an error
+	found   []fetched // the results, in the order of `wanted`
+	bytes   int       // record bytes in `found`
+	failed  int       // results with an error
+	pending int       // results that wait for tiered storage
 }
 
 // fetched is the result of reading one partition.
@@ -183,7 +181,7 @@ const backlogBytes = 256 << 10
 // exception: readOnce does not check whether the response can get more bytes.
 func (o *fetchOp) readOnce() (ready bool) {
 	o.found = append(o.found, make([]fetched, len(o.wanted)-len(o.found))...)
-	o.bytes, o.failed = 0, 0
+	o.bytes, o.failed, o.pending = 0, 0, 0
 	left, backlog := o.maxBytes, 0
 	for i := range o.wanted {
 		w, f := &o.wanted[i], &o.found[i]
@@ -201,6 +199,7 @@ func (o *fetchOp) readOnce() (ready bool) {
 		if f.err == nil {
 			p := o.params(w)
 			p.MaxBytes, p.AtLeastOne = max(min(p.MaxBytes, left), 0), o.bytes == 0
+			p.OnlyLocal = o.pending >= replica.MaxPending
 			if o.follower.id >= 0 && len(f.partition.State().Adding) > 0 {
 				if m := o.follower.meter(o.d, f.partition); m.paced() {
 					p.AtLeastOne = p.AtLeastOne || backlog == 0 && p.MaxBytes == int(w.maxBytes) // a batch can be larger than the portion
@@ -231,7 +230,7 @@ func (o *fetchOp) readOnce() (ready bool) {
 		if f.err != nil {
 			o.failed++
 		}
-		if f.err != nil || f.result.Diverging != nil || f.preferred >= 0 || o.bringsHighWatermark(w, f) || o.bringsLogStart(w, f) {
+		if !o.noteRemote(f) && f.err != nil || f.result.Diverging != nil || f.preferred >= 0 || o.bringsHighWatermark(w, f) || o.bringsLogStart(w, f) {
 			ready = true
 		}
 		o.bytes += f.result.Slice.Len()
@@ -374,6 +373,9 @@ func (o *fetchOp) finish() Reply {
 		o.release()
 		o.out.SessionID = o.d.Sessions.skip(o.session)
 		return answer(o.out)
+	}
+	if o.probes && o.bytes == 0 {
+		o.refusePending()
 	}
 	if o.r.faults != nil {
 		o.r.faults.beforeRecords(o)

@@ -2,10 +2,12 @@ package api
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"blumfeld/broker/config"
 	"blumfeld/broker/replica"
 	"blumfeld/security/acl"
 )
@@ -16,9 +18,9 @@ import (
 // local offset), KIP-1005 (latest offset in tiered storage), KIP-1075 (timeout), KIP-1023
 // (earliest offset that waits for its upload).
 //
-// There is no tiered storage, so the broker answers like Kafka for a topic without
-// remote storage: the whole log is local, and no upload is pending. The timeout limits
-// only reads of remote storage, so it has no effect.
+// Only a search by time can need tiered storage, and the timeout limits this wait.
+//
+// Deviation: the largest timestamp is that of both tiers. Kafka looks only at local segments.
 //
 // Deviation: a search by time continues in later segments. Kafka searches only the first
 // segment that has a record with the requested timestamp or a later timestamp. Kafka finds
@@ -80,6 +82,7 @@ func listOffsets(_ context.Context, d *Deps, r *Request) Reply {
 			times[key{t.Topic, p.Partition}]++
 		}
 	}
+	var waiting lookups
 	at := make(map[string]int, len(in.Topics))
 	for _, t := range in.Topics {
 		denied := r.Check(acl.Describe, acl.Topic(t.Topic))
@@ -97,28 +100,37 @@ func listOffsets(_ context.Context, d *Deps, r *Request) Reply {
 				topic.Topic = t.Topic
 				out.Topics = append(out.Topics, topic)
 			}
-			o := kmsg.NewListOffsetsResponseTopicPartition()
-			o.Partition = p.Partition
-			found, err := unlisted, error(nil)
-			switch {
-			case denied != nil:
-				err = denied
-			case in.IsolationLevel != readUncommitted && in.IsolationLevel != readCommitted:
-				err = kerr.UnknownServerError // as in Kafka, where IsolationLevel.forId throws an exception
-			case n > 1:
-				err = kerr.InvalidRequest
-			default:
-				found, err = listOffset(d, r.Version, in, t.Topic, p)
-			}
-			o.Offset, o.Timestamp, o.LeaderEpoch = found.offset, found.timestamp, found.epoch
-			o.ErrorCode = code(err)
-			if r.Version < 5 && o.ErrorCode == kerr.OffsetNotAvailable.Code {
-				o.ErrorCode = kerr.LeaderNotAvailable.Code
-			}
-			out.Topics[i].Partitions = append(out.Topics[i].Partitions, o)
+			j := len(out.Topics[i].Partitions)
+			out.Topics[i].Partitions = append(out.Topics[i].Partitions, kmsg.NewListOffsetsResponseTopicPartition())
+			waiting.try(d, t.Topic, p.Partition, func() bool {
+				o := &out.Topics[i].Partitions[j]
+				o.Partition = p.Partition
+				found, err := unlisted, error(nil)
+				switch {
+				case denied != nil:
+					err = denied
+				case in.IsolationLevel != readUncommitted && in.IsolationLevel != readCommitted:
+					err = kerr.UnknownServerError // as in Kafka, where IsolationLevel.forId throws an exception
+				case n > 1:
+					err = kerr.InvalidRequest
+				default:
+					found, err = listOffset(d, r.Version, in, t.Topic, p)
+				}
+				o.Offset, o.Timestamp, o.LeaderEpoch = found.offset, found.timestamp, found.epoch
+				o.ErrorCode = code(err)
+				if r.Version < 5 && o.ErrorCode == kerr.OffsetNotAvailable.Code {
+					o.ErrorCode = kerr.LeaderNotAvailable.Code
+				}
+				return err != replica.ErrDownloading
+			})
 		}
 	}
-	return answer(out)
+	return waiting.answer(out, func() time.Duration {
+		if r.Version >= 10 && in.TimeoutMillis > 0 {
+			return time.Duration(in.TimeoutMillis) * time.Millisecond
+		}
+		return config.Millis(config.RemoteListOffsetsRequestTimeoutMs.Of(dynamicConfig(d)))
+	})
 }
 
 // listed is the result for one partition. It has a timestamp only after a search by
@@ -182,26 +194,32 @@ func visibleEnd(p *replica.Partition, in *kmsg.ListOffsetsRequest) visible {
 
 func lookUp(p *replica.Partition, leaderEpoch int32, v visible, timestamp int64) (listed, error) {
 	log := p.Log()
+	at := func(offset int64) (listed, error) { return listed{offset, -1, p.EpochAt(offset)}, nil }
 	switch timestamp {
 	case latestTimestamp:
 		if v.uncertain {
 			return unlisted, kerr.OffsetNotAvailable
 		}
 		return listed{v.end, -1, leaderEpoch}, nil
-	case earliestTimestamp, earliestLocalTimestamp:
-		start := log.Offsets().LogStart
-		epoch, ok := log.EpochAt(start)
-		if !ok {
-			epoch = -1
+	case earliestTimestamp:
+		return at(p.Offsets().LogStart)
+	case earliestLocalTimestamp:
+		return at(log.Offsets().LogStart)
+	case latestTieredTimestamp:
+		if t := p.Tier(); log.Config().Tiered && t.Live() && t.Bytes > 0 {
+			return at(t.End - 1)
 		}
-		return listed{start, -1, epoch}, nil
-	case latestTieredTimestamp, earliestPendingUploadTimestamp:
+		return unlisted, nil
+	case earliestPendingUploadTimestamp:
+		if o, t := log.Offsets(), p.Tier(); log.Config().Tiered && o.LogEnd > 0 {
+			return at(max(t.Next(), o.LogStart))
+		}
 		return unlisted, nil
 	case maxTimestamp:
-		t, ok, err := log.MaxTimestampOffset()
+		t, ok, err := p.Newest()
 		return v.limit(listed{t.Offset, t.Timestamp, t.LeaderEpoch}, ok, err)
 	}
-	t, ok, err := log.OffsetForTimestamp(timestamp)
+	t, ok, err := p.FirstAt(timestamp)
 	return v.limit(listed{t.Offset, t.Timestamp, t.LeaderEpoch}, ok, err)
 }
 

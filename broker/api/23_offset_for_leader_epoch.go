@@ -2,7 +2,9 @@ package api
 
 import (
 	"context"
+	"time"
 
+	"blumfeld/broker/replica"
 	"blumfeld/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,9 +18,13 @@ import (
 //
 // The replica id (version 3) has no effect. Kafka uses it only for authorization.
 
+// epochsWait limits the wait for the epochs in tiered storage. Without them the local log answers, so that a consumer of local records goes on.
+const epochsWait = 2 * time.Second
+
 func offsetForLeaderEpoch(_ context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.OffsetForLeaderEpochRequest)
 	out := in.ResponseKind().(*kmsg.OffsetForLeaderEpochResponse)
+	var waiting lookups
 	for _, t := range in.Topics {
 		topic := kmsg.NewOffsetForLeaderEpochResponseTopic()
 		topic.Topic = t.Topic
@@ -26,32 +32,35 @@ func offsetForLeaderEpoch(_ context.Context, d *Deps, r *Request) Reply {
 		if !r.May(acl.ClusterAction, acl.Cluster()) {
 			denied = r.Check(acl.Describe, acl.Topic(t.Topic))
 		}
-		for _, ask := range t.Partitions {
-			o := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
+		topic.Partitions = make([]kmsg.OffsetForLeaderEpochResponseTopicPartition, len(t.Partitions))
+		for i, ask := range t.Partitions {
+			o := &topic.Partitions[i]
 			o.Partition = ask.Partition
-			epoch, end, err := int32(-1), int64(-1), denied
-			if err == nil {
-				epoch, end, err = endOfEpoch(d, t.Topic, ask)
-			}
-			o.LeaderEpoch, o.EndOffset, o.ErrorCode = epoch, end, code(err)
-			topic.Partitions = append(topic.Partitions, o)
+			waiting.try(d, t.Topic, ask.Partition, func() bool {
+				end, final, err := replica.EpochEnd{}, true, denied
+				if err == nil {
+					end, final, err = endOfEpoch(d, t.Topic, ask)
+				}
+				if o.LeaderEpoch, o.EndOffset, o.ErrorCode = end.Epoch, end.EndOffset, code(err); err != nil {
+					o.LeaderEpoch, o.EndOffset = -1, -1
+				}
+				return final || err != nil
+			})
 		}
 		out.Topics = append(out.Topics, topic)
 	}
-	return answer(out)
+	return waiting.answer(out, func() time.Duration { return epochsWait })
 }
 
-func endOfEpoch(d *Deps, topic string, ask kmsg.OffsetForLeaderEpochRequestTopicPartition) (epoch int32, end int64, err error) {
+func endOfEpoch(d *Deps, topic string, ask kmsg.OffsetForLeaderEpochRequestTopicPartition) (end replica.EpochEnd, final bool, err error) {
 	p, err := d.Partitions.Get(topic, ask.Partition)
 	if err != nil {
-		return -1, -1, err
+		return end, true, err
 	}
 	err = asLeader(p, ask.CurrentLeaderEpoch, func(int32) error {
-		epoch, end = p.Log().EndOffsetForEpoch(ask.LeaderEpoch)
+		found, remote := p.EndOfEpoch(ask.LeaderEpoch)
+		end, final = found, remote != replica.ErrDownloading
 		return nil
 	})
-	if err != nil {
-		return -1, -1, err
-	}
-	return epoch, end, nil
+	return end, final, err
 }

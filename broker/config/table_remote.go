@@ -38,8 +38,8 @@ var (
 		"The number of time windows over which the copy quota is measured.", noEffect)
 	_ = brokerKey[int]("remote.log.manager.copy.quota.window.size.seconds", "1", atLeast(1), Medium, ReadOnly,
 		"The length of a time window for the copy quota, in seconds.", noEffect)
-	_ = brokerKey[int64]("remote.log.manager.fetch.max.bytes.per.second", "9223372036854775807", atLeast(1), Medium, ClusterWide,
-		"The maximum number of bytes per second that are fetched from remote storage.", noEffect)
+	RemoteLogManagerFetchMaxBytesPerSecond = brokerKey[int64]("remote.log.manager.fetch.max.bytes.per.second", "9223372036854775807", atLeast(1), Medium, ClusterWide,
+		"The maximum number of bytes per second that are fetched from remote storage.")
 	_ = brokerKey[int]("remote.log.manager.fetch.quota.window.num", "11", atLeast(1), Medium, ReadOnly,
 		"The number of time windows over which the fetch quota is measured.", noEffect)
 	_ = brokerKey[int]("remote.log.manager.fetch.quota.window.size.seconds", "1", atLeast(1), Medium, ReadOnly,
@@ -48,10 +48,10 @@ var (
 		"The number of threads that read from remote storage.", noEffect)
 	_ = brokerKey[int]("remote.log.reader.max.pending.tasks", "100", atLeast(1), Medium, ReadOnly,
 		"The maximum number of waiting reads from remote storage. The broker refuses further reads.", noEffect)
-	_ = brokerKey[int]("remote.fetch.max.wait.ms", "500", atLeast(1), Medium, ClusterWide,
-		"The longest time that a fetch waits for remote storage, in milliseconds.", noEffect)
-	_ = brokerKey[int64]("remote.list.offsets.request.timeout.ms", "30000", atLeast(1), Medium, ClusterWide,
-		"The longest time that a ListOffsets request waits for remote storage, in milliseconds.", noEffect)
+	RemoteFetchMaxWaitMs = brokerKey[int]("remote.fetch.max.wait.ms", "500", atLeast(1), Medium, ClusterWide,
+		"How long a fetch without records waits for remote storage although its own wait is shorter, in milliseconds.")
+	RemoteListOffsetsRequestTimeoutMs = brokerKey[int64]("remote.list.offsets.request.timeout.ms", "30000", atLeast(1), Medium, ClusterWide,
+		"The longest time that a ListOffsets request waits for remote storage, in milliseconds.")
 	_ = brokerKey[bool]("follower.fetch.last.tiered.offset.enable", "false", Rule{}, Medium, ClusterWide,
 		"Whether an empty follower starts after the last offset in remote storage, instead of copying the whole partition.", noEffect)
 )

@@ -4,6 +4,8 @@ package config
 var (
 	Tier = unlistedKey[string]("blumfeld.tier", null, Rule{},
 		"Where topics with remote.storage.enable keep their old records: s3://BUCKET/PREFIX or file:///FOLDER. The flag --tier sets it.")
+	TierCacheBytes = unlistedKey[int64]("blumfeld.tier.cache.bytes", "134217728", atLeast(4<<20),
+		"The memory for records and indexes from the bucket, in bytes. It is used only while old records are read.")
 	TierReadOnly = unlistedKey[bool]("blumfeld.tier.read.only", "false", Rule{},
 		"Whether the broker only reads the bucket. Set it on a copy of a cluster whose original still runs.")
 	TierUploadMs = unlistedKey[int]("blumfeld.tier.upload.ms", "300000", atLeast(100),

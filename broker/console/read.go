@@ -148,7 +148,7 @@ func (c *client) fetchBatches(ctx context.Context, from *partition, at int64, is
 	t.Topic, t.Partitions = from.Topic, append(t.Partitions, p)
 	in.Topics = append(in.Topics, t)
 	out, err := admin.Ask[*kmsg.FetchResponse](ctx, c.admin, from.Leader, in)
-	for err == nil && len(out.Topics) == 0 && out.ThrottleMillis > 0 { // the visitor is over a quota, and the next request waits for its end
+	for err == nil && comesLater(out) {
 		out, err = admin.Ask[*kmsg.FetchResponse](ctx, c.admin, from.Leader, in)
 	}
 	if err != nil {
@@ -162,6 +162,15 @@ func (c *client) fetchBatches(ctx context.Context, from *partition, at int64, is
 	}
 	fetched := &out.Topics[0].Partitions[0]
 	return fetched, kerr.ErrorForCode(fetched.ErrorCode)
+}
+
+// comesLater reports whether the visitor is over a quota, or the records are on their way from tiered storage. The broker does the waiting.
+func comesLater(out *kmsg.FetchResponse) bool {
+	if len(out.Topics) == 0 {
+		return out.ThrottleMillis > 0
+	}
+	p := out.Topics[0].Partitions
+	return len(p) == 1 && p[0].ErrorCode == kerr.OffsetNotAvailable.Code
 }
 
 // piece is the result of one Fetch request.

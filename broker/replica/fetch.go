@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,6 +29,7 @@ type FetchParams struct {
 	Waited             bool  // the request has waited since an earlier call of Fetch, so it says nothing new about the follower
 	CurrentLeaderEpoch int32 // the client's leader epoch, -1 if it has none (KIP-320)
 	LastFetchedEpoch   int32 // epoch of the client's last record, -1 if it has none (KIP-595)
+	OnlyLocal          bool  // tiered storage is not asked for records
 }
 
 // FetchResult is the result of a Fetch. Offsets are set if the error is nil or OFFSET_OUT_OF_RANGE.
@@ -37,6 +39,8 @@ type FetchResult struct {
 	Diverging *EpochEnd // set if the client's log diverges from this log; the client gets no records and must truncate its log
 	// Purged is set if a follower has not reached all records that compaction has purged, or if it diverges. See [Partition.CheckPurges].
 	Purged Purge
+	// Pending means that the Slice is empty although tiered storage has the offset. The end of a download wakes the waiters.
+	Pending bool
 
 	version uint64 // of the partition's waitList, before the read
 }
@@ -48,13 +52,20 @@ type Purge = logstore.Purge
 type EpochEnd = follow.EpochEnd
 
 // Fetch reads whole batches, beginning at f.Offset. It returns NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH,
-// UNKNOWN_LEADER_EPOCH, OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC_OR_PARTITION or KAFKA_STORAGE_ERROR.
+// UNKNOWN_LEADER_EPOCH, OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC_OR_PARTITION or KAFKA_STORAGE_ERROR. It never waits for tiered storage.
 func (p *Partition) Fetch(f FetchParams) (FetchResult, error) {
 	r, err := p.fetch(&f, errLoad)
 	if err == errLoad {
 		r, err = p.fetch(&f, p.onLog((*logstore.Log).Load))
 	}
-	if f.ReplicaID >= 0 && f.Offset < r.Offsets.LogStart && errors.Is(err, kerr.OffsetOutOfRange) && p.Tier().HasRecords() {
+	if f.ReplicaID < 0 {
+		if err != nil && errors.Is(err, kerr.OffsetOutOfRange) {
+			r, err = p.fetchRemote(&f, r)
+		}
+		if r.Offsets.LogStart > 0 {
+			r.Offsets.LogStart = p.Start(r.Offsets.LogStart)
+		}
+	} else if f.Offset < r.Offsets.LogStart && errors.Is(err, kerr.OffsetOutOfRange) && p.Tier().HasRecords() {
 		return p.movedToTier(&f, r)
 	}
 	return r, err
@@ -157,7 +168,7 @@ func (p *Partition) Readable(offset int64) []int32 {
 	}
 	p.hw.Lock()
 	defer p.hw.Unlock()
-	return p.replicas.Readable(offset)
+	return p.replicas.Readable(max(offset, p.Log().Offsets().LogStart)) // all replicas can read the bucket
 }
 
 // limit returns the first offset that the client must not see.
@@ -175,7 +186,11 @@ func (f *FetchParams) limit(at logstore.Offsets) int64 {
 // records would remain after this Fetch. They can remain, because one Fetch never reads beyond the end of a segment.
 // Available itself reads no records.
 func (p *Partition) Available(f FetchParams) (bytes int, more bool) {
-	limit := f.limit(p.Log().Offsets())
+	at := p.Log().Offsets()
+	if f.ReplicaID < 0 && f.Offset < at.LogStart && f.Offset >= p.Start(at.LogStart) {
+		return math.MaxInt32, true // no wait adds to a read of tiered storage
+	}
+	limit := f.limit(at)
 	size := func(limit int64) int {
 		n, err := p.Log().ReadableBytes(f.Offset, limit)
 		if err != nil {

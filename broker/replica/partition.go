@@ -67,6 +67,7 @@ type surroundings struct {
 	contact *Contact // nil: the cluster has only this broker
 	changes *Changes
 	newest  func() *metadata.Image // can be nil
+	remote  Remote                 // can be nil
 	traffic Traffic
 }
 
@@ -77,6 +78,7 @@ func (s *Set) surroundingsOf(topic string) *surroundings {
 	o := s.opts
 	shared := &surroundings{
 		topic: topic, nodeID: o.NodeID, unknown: &s.unknown, maxLag: defaultMaxLag, now: time.Now, contact: o.Contact, changes: &s.changes,
+		remote: o.Remote,
 	}
 	if o.MaxLag > 0 {
 		shared.maxLag = o.MaxLag

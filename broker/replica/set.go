@@ -49,6 +49,7 @@ type SetOptions struct {
 	MaxLag  time.Duration    // replica.lag.time.max.ms; 0 means Kafka's default
 	Now     func() time.Time // nil: time.Now
 	Contact *Contact         // nil: the cluster has only this broker
+	Remote  Remote           // nil: records below the local start cannot be read
 	Logger  *slog.Logger
 }
 

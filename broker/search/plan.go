@@ -1,14 +1,13 @@
 package search
 
 import (
+	"context"
 	"errors"
 	"math"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/broker/replica"
-	"blumfeld/logstore"
 	"blumfeld/protocol/batch"
 )
 
@@ -26,7 +25,7 @@ const (
 type plan struct {
 	committed bool
 
-	mu     sync.Mutex
+	turn   chan struct{} // has a value while a worker cuts a chunk, which can wait for tiered storage
 	spans  []*span       // partitions with unsearched records
 	latest chan struct{} // the field `reported` of the latest chunk
 }
@@ -53,19 +52,19 @@ type chunk struct {
 }
 
 // newPlan finds the offsets within the limits of the query. `total` is their number.
-func newPlan(partitions []*replica.Partition, q *Query) (p *plan, total int64, err error) {
-	p = &plan{committed: q.Committed, latest: make(chan struct{})}
+func newPlan(ctx context.Context, partitions []*replica.Partition, q *Query) (p *plan, total int64, err error) {
+	p = &plan{committed: q.Committed, turn: make(chan struct{}, 1), latest: make(chan struct{})}
 	close(p.latest)
 	for _, partition := range partitions {
 		s := &span{p: partition, step: firstChunk, newest: math.MaxInt64}
-		if s.start, s.end, err = offsetsOf(partition.Log(), q); err != nil {
+		if s.start, s.end, err = offsetsOf(ctx, partition, q); err != nil {
 			return nil, 0, err
 		}
 		if s.start >= s.end {
 			continue
 		}
 		total += s.end - s.start
-		if b, ok := p.header(s, s.end-1); ok {
+		if b, ok := p.header(ctx, s, s.end-1); ok {
 			s.newest = b.MaxTimestamp()
 		}
 		p.spans = append(p.spans, s)
@@ -74,8 +73,8 @@ func newPlan(partitions []*replica.Partition, q *Query) (p *plan, total int64, e
 }
 
 // offsetsOf returns the range of offsets that consumers can read and that are within the limits of the query.
-func offsetsOf(log *logstore.Log, q *Query) (start, end int64, err error) {
-	at := log.Offsets()
+func offsetsOf(ctx context.Context, p *replica.Partition, q *Query) (start, end int64, err error) {
+	at := p.Offsets()
 	start, end = max(at.LogStart, q.First), at.HighWatermark
 	if q.Committed {
 		end = at.LastStable
@@ -84,14 +83,14 @@ func offsetsOf(log *logstore.Log, q *Query) (start, end int64, err error) {
 		end = min(end, q.End)
 	}
 	if !q.Since.IsZero() {
-		first, ok, err := log.OffsetForTimestamp(q.Since.UnixMilli())
+		first, ok, err := p.OffsetForTimestamp(ctx, q.Since.UnixMilli())
 		if err != nil || !ok {
 			return 0, 0, err
 		}
 		start = max(start, first.Offset)
 	}
 	if !q.Until.IsZero() {
-		first, ok, err := log.OffsetForTimestamp(q.Until.UnixMilli())
+		first, ok, err := p.OffsetForTimestamp(ctx, q.Until.UnixMilli())
 		if err != nil {
 			return 0, 0, err
 		}
@@ -103,9 +102,9 @@ func offsetsOf(log *logstore.Log, q *Query) (start, end int64, err error) {
 }
 
 // next returns the next chunk, or nil after the last one.
-func (p *plan) next() *chunk {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (p *plan) next(ctx context.Context) *chunk {
+	p.turn <- struct{}{}
+	defer func() { <-p.turn }()
 	at := -1
 	for i, s := range p.spans {
 		if at < 0 || s.newest > p.spans[at].newest {
@@ -118,7 +117,7 @@ func (p *plan) next() *chunk {
 	s := p.spans[at]
 	c := &chunk{p: s.p, id: s.p.ID(), end: s.end, left: math.MinInt64, before: p.latest, reported: make(chan struct{})}
 	p.latest = c.reported
-	p.cut(s)
+	p.cut(ctx, s)
 	c.start = s.end
 	if s.start == s.end {
 		p.spans = append(p.spans[:at], p.spans[at+1:]...)
@@ -131,11 +130,10 @@ func (p *plan) next() *chunk {
 
 // cut takes about chunkBytes from the end of a span. The new end is the beginning of a batch, so that no batch belongs to
 // two chunks.
-func (p *plan) cut(s *span) {
+func (p *plan) cut(ctx context.Context, s *span) {
 	width, size := min(s.step, s.end-s.start), 0
 	for {
-		// Ignore an error here: the worker that reads the chunk gets it too, and reports it.
-		size, _ = s.p.Log().ReadableBytes(s.end-width, s.end)
+		size = weigh(s.p, s.end-width, s.end)
 		if size <= 2*chunkBytes || width == 1 {
 			break
 		}
@@ -143,10 +141,19 @@ func (p *plan) cut(s *span) {
 	}
 	s.step = scale(width, max(size, chunkBytes/4)) // at most four times the width of this chunk, because older records can be much larger
 	end := s.end - width
-	if b, ok := p.header(s, end); ok {
+	if b, ok := p.header(ctx, s, end); ok {
 		end, s.newest = max(s.start, min(end, b.BaseOffset())), firstTimestamp(b)
 	}
 	s.end = end
+}
+
+// weigh returns about the size of some offsets. In tiered storage they count an eighth: only a long run lets downloads overlap.
+func weigh(p *replica.Partition, start, end int64) int {
+	if t := p.Tier(); t.HasRecords() && start < p.Log().Offsets().LogStart {
+		return int(min(float64(end-start)*float64(t.Bytes)/float64(t.End-t.First.Base)/8, math.MaxInt32))
+	}
+	size, _ := p.Log().ReadableBytes(start, end) // the worker that reads the chunk gets the error too, and reports it
+	return size
 }
 
 // firstTimestamp returns the timestamp of the first record in a batch, if the header of the batch has this timestamp.
@@ -165,8 +172,8 @@ func scale(width int64, size int) int64 {
 }
 
 // header returns the header of the batch that contains an offset. If no batch contains it, header returns the next batch.
-func (p *plan) header(s *span, offset int64) (batch.Batch, bool) {
-	r, err := fetch(s.p, offset, 0, p.committed)
+func (p *plan) header(ctx context.Context, s *span, offset int64) (batch.Batch, bool) {
+	r, err := fetch(ctx, s.p, offset, 0, p.committed)
 	if err != nil {
 		return nil, false // the worker that reads the offset gets the error too
 	}
@@ -177,13 +184,13 @@ func (p *plan) header(s *span, offset int64) (batch.Batch, bool) {
 }
 
 // fetch reads visible batches as a consumer does, with at least one batch if there is any. The caller releases the slice.
-func fetch(p *replica.Partition, offset int64, maxBytes int, committed bool) (replica.Slice, error) {
+func fetch(ctx context.Context, p *replica.Partition, offset int64, maxBytes int, committed bool) (replica.Slice, error) {
 	for {
-		r, err := p.Fetch(replica.FetchParams{
+		r, err := p.Read(ctx, replica.FetchParams{
 			Offset: offset, MaxBytes: maxBytes, AtLeastOne: true, ReadCommitted: committed,
 			ReplicaID: -1, AnyReplica: true, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1,
 		})
-		if start := p.Log().Offsets().LogStart; errors.Is(err, kerr.OffsetOutOfRange) && offset < start {
+		if start := r.Offsets.LogStart; errors.Is(err, kerr.OffsetOutOfRange) && offset < start {
 			offset = start // the records were deleted since the search began
 			continue
 		}

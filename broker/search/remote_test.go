@@ -19,8 +19,8 @@ func (r remote) Offsets() (start, end int64) {
 	return at.LogStart, at.HighWatermark
 }
 
-func (r remote) Read(_ context.Context, offset int64) ([]byte, error) {
-	s, err := fetch(r.Partition, offset, 5000, false)
+func (r remote) Read(ctx context.Context, offset int64) ([]byte, error) {
+	s, err := fetch(ctx, r.Partition, offset, 5000, false)
 	if err != nil {
 		return nil, err
 	}

@@ -57,7 +57,7 @@ func (s *Searcher) Run(ctx context.Context, partitions []*replica.Partition, q Q
 	if err != nil {
 		return err
 	}
-	plan, total, err := newPlan(partitions, &q)
+	plan, total, err := newPlan(ctx, partitions, &q)
 	if err != nil {
 		return err
 	}

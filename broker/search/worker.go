@@ -62,7 +62,7 @@ func newWorker(ctx context.Context, s *Searcher, p *pattern, q *Query, limit int
 
 // work searches chunks until there are no more.
 func (w *worker) work(ctx context.Context, plan *plan, results *results) error {
-	for c := plan.next(); c != nil; c = plan.next() {
+	for c := plan.next(ctx); c != nil; c = plan.next(ctx) {
 		if err := w.search(ctx, c); err != nil {
 			return err
 		}
@@ -121,7 +121,15 @@ func (w *worker) search(ctx context.Context, c *chunk) error {
 
 // read fills w.buf with the next batches of a partition.
 func (w *worker) read(ctx context.Context, p *replica.Partition, offset int64) ([]logstore.AbortedTxn, error) {
-	sl, err := fetch(p, offset, readBytes, w.committed)
+	remote := offset < p.Log().Offsets().LogStart
+	if remote { // a slow store must not stop the other searches
+		w.dropLarge()
+		<-w.s.turns
+	}
+	sl, err := fetch(ctx, p, offset, readBytes, w.committed)
+	if remote {
+		w.s.turns <- struct{}{}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("search in %s-%d, offset %d: %w", p.Topic(), p.ID(), offset, err)
 	}

@@ -1,6 +1,7 @@
 package deadletter
 
 import (
+	"context"
 	"errors"
 	"iter"
 	"strconv"
@@ -19,8 +20,8 @@ const letterBytes = 320
 const readBytes = 1 << 20
 
 // build returns a batch with as many dead letters as max.message.bytes allows, at least one. It also returns the records whose dead letters
-// are not in the batch.
-func (w *Writer) build(l Letters, q *Queue) (b batch.Batch, rest []share.Letter) {
+// are not in the batch. If tiered storage has failed, some letters lack their key and value, and `lacking` says why.
+func (w *Writer) build(ctx context.Context, l Letters, q *Queue) (b batch.Batch, rest []share.Letter, lacking error) {
 	out := batch.NewBuilder()
 	now := w.Now().UnixMilli()
 	size := letterBytes + len(l.From.Topic()) + len(l.Group)
@@ -45,24 +46,24 @@ func (w *Writer) build(l Letters, q *Queue) (b batch.Batch, rest []share.Letter)
 	for len(rest) > 0 {
 		last := rest[0].Last
 		if q.Copy {
-			for r := range records(l.From, rest[0].First, last) {
+			for r := range records(ctx, l.From, rest[0].First, last, &lacking) {
 				for rest[0].First < r.Offset { // the log no longer has this record
 					if !add(nil, nil) {
-						return out.Build(), rest
+						return out.Build(), rest, lacking
 					}
 				}
 				if !add(r.Key, r.Value) {
-					return out.Build(), rest
+					return out.Build(), rest, lacking
 				}
 			}
 		}
 		for len(rest) > 0 && rest[0].Last == last {
 			if !add(nil, nil) {
-				return out.Build(), rest
+				return out.Build(), rest, lacking
 			}
 		}
 	}
-	return out.Build(), nil
+	return out.Build(), nil, lacking
 }
 
 // headers returns the headers of the dead letter for the record r.First. The names and values are Kafka's. The headers of the record itself are
@@ -84,16 +85,19 @@ func headers(l *Letters, r *share.Letter) batch.Headers {
 
 // records yields the records of a partition from offset `first` to offset `last`. Their offsets increase. It leaves out records that the log does
 // not have, or that cannot be read. A record is valid until the next one.
-func records(p *replica.Partition, first, last int64) iter.Seq[batch.Record] {
+func records(ctx context.Context, p *replica.Partition, first, last int64, lacking *error) iter.Seq[batch.Record] {
 	return func(yield func(batch.Record) bool) {
 		var buf []byte
 		for first <= last {
-			got, err := p.Fetch(replica.FetchParams{
+			got, err := p.Read(ctx, replica.FetchParams{
 				Offset: first, MaxBytes: readBytes, AtLeastOne: true, ReplicaID: -1, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1,
 			})
 			if errors.Is(err, kerr.OffsetOutOfRange) && first < got.Offsets.LogStart {
 				first = got.Offsets.LogStart
 				continue
+			}
+			if errors.Is(err, replica.ErrRemote) {
+				*lacking = err
 			}
 			if err != nil {
 				return

@@ -74,7 +74,7 @@ func (w *Writer) Write(ctx context.Context, l Letters) error {
 		if err := l.From.CheckLeader(l.Epoch); err != nil {
 			return err
 		}
-		rest, err := w.write(ctx, l)
+		rest, err := w.write(ctx, l, attempt == maxAttempts)
 		if err == nil {
 			l.Records, attempt = rest, 0
 			pauses.Reset()
@@ -94,7 +94,7 @@ func (w *Writer) Write(ctx context.Context, l Letters) error {
 }
 
 // write writes one batch, with the first dead letters of l. It returns the records whose dead letters are not in this batch.
-func (w *Writer) write(ctx context.Context, l Letters) (rest []share.Letter, err error) {
+func (w *Writer) write(ctx context.Context, l Letters, lastAttempt bool) (rest []share.Letter, err error) {
 	q := w.Queue(l.Group)
 	if err := q.check(); err != nil {
 		return nil, err
@@ -114,7 +114,12 @@ func (w *Writer) write(ctx context.Context, l Letters) (rest []share.Letter, err
 	}
 	release := sync.OnceFunc(func() { <-w.slots })
 	defer release()
-	b, rest := w.build(l, &q)
+	b, rest, lacking := w.build(ctx, l, &q)
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	} else if lacking != nil && !lastAttempt {
+		return nil, lacking
+	}
 	// If the topic cannot commit the batch for some time, the dead letters of other groups can use the slot.
 	return rest, w.Append(ctx, q.Topic, l.From.ID()%q.Partitions, b, release)
 }

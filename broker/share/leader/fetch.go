@@ -80,7 +80,7 @@ func (f *Fetch) read() bool {
 	if f.MinBytes > 1 && f.leader.Now().Before(f.Deadline) && !f.enough() {
 		return false
 	}
-	r, found := f.Read, false
+	r, found, pending := f.Read, false, 0
 	for i := range f.Results {
 		o := &f.Results[i]
 		if o.Err != nil || r.MaxBytes <= 0 || r.MaxRecords <= 0 {
@@ -90,12 +90,19 @@ func (f *Fetch) read() bool {
 			o.Err = nil // the next Try uses the new share partition
 			continue
 		}
+		if errors.Is(o.Err, replica.ErrRemote) && f.leader.Now().Before(f.Deadline) {
+			o.Err = nil // or the member would ask again at once
+		}
 		if o.Err != nil {
 			failed++
 		}
 		if o.Slice.Len() > 0 {
 			found = true
 		}
+		if o.pending {
+			pending++
+		}
+		r.onlyLocal = pending >= replica.MaxPending
 		r.MaxBytes -= o.Slice.Len()
 		for _, a := range o.Acquired {
 			r.MaxRecords -= int(a.Last - a.First + 1)

@@ -6,15 +6,14 @@ import (
 
 // firstOffset returns the offset at which a group begins when it reads the partition for the first time.
 func (p *Partition) firstOffset(r Reset) (int64, error) {
-	log := p.replica.Log()
 	if r.Earliest {
-		return log.Offsets().LogStart, p.replica.CheckLeader(p.epoch)
+		return p.replica.Offsets().LogStart, p.replica.CheckLeader(p.epoch)
 	}
 	end, err := p.committedEnd()
 	if err != nil || r.Back == 0 {
 		return end, err
 	}
-	found, ok, err := log.OffsetForTimestamp(p.leader.Now().Add(-r.Back).UnixMilli())
+	found, ok, err := p.replica.OffsetForTimestamp(p.ctx, p.leader.Now().Add(-r.Back).UnixMilli())
 	if err != nil || !ok {
 		return end, err
 	}

@@ -22,6 +22,8 @@ type Read struct {
 	MaxRecords int
 	Exact      bool // see share.Acquisition
 	BatchSize  int
+
+	onlyLocal bool
 }
 
 // Records are the records that a member has got. The caller must release the Slice. The batches of the Slice can also contain other records,
@@ -29,6 +31,8 @@ type Read struct {
 type Records struct {
 	Slice    replica.Slice
 	Acquired []share.Acquired
+
+	pending bool // see replica.FetchResult
 }
 
 // Read gives records to a member. The result is empty if there are no records now, or if the state of the share partition is still being
@@ -45,7 +49,7 @@ func (p *Partition) Read(r Read) (Records, error) {
 		}
 		got, err := p.replica.Fetch(replica.FetchParams{
 			Offset: from, MaxBytes: r.MaxBytes, AtLeastOne: true, ReadCommitted: r.Config.ReadCommitted,
-			ReplicaID: -1, CurrentLeaderEpoch: p.epoch, LastFetchedEpoch: -1,
+			ReplicaID: -1, CurrentLeaderEpoch: p.epoch, LastFetchedEpoch: -1, OnlyLocal: r.onlyLocal,
 		})
 		if errors.Is(err, kerr.OffsetOutOfRange) {
 			if from < got.Offsets.LogStart {
@@ -57,7 +61,7 @@ func (p *Partition) Read(r Read) (Records, error) {
 			return Records{}, nil
 		}
 		if err != nil || got.Slice.Len() == 0 {
-			return Records{}, err
+			return Records{pending: got.Pending}, err
 		}
 		if err := p.acquire(a, &got.Slice); err != nil {
 			got.Slice.Release()

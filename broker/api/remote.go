@@ -1,0 +1,86 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/broker/config"
+	"blumfeld/broker/replica"
+)
+
+// This file has how requests wait for tiered storage.
+
+// failurePause delays an answer that has nothing but a failure of the store, because Java's consumer asks again at once.
+const failurePause = 500 * time.Millisecond
+
+// noteRemote adapts the wait of a fetch to the result of a partition. It reports whether this is an error that can wait.
+func (o *fetchOp) noteRemote(f *fetched) (canWait bool) {
+	if f.result.Pending {
+		o.pending++
+	}
+	canWait = f.err != nil && errors.Is(f.err, replica.ErrRemote)
+	if canWait && o.deadline.Sub(o.d.Now()) > failurePause {
+		o.deadline = o.d.Now().Add(failurePause)
+	}
+	return canWait
+}
+
+// awaitsRemote reports whether a fetch has no records only because they are not downloaded yet. As in Kafka, it then waits for them even if
+// the client has asked for no wait.
+func (o *fetchOp) awaitsRemote() bool {
+	if o.pending == 0 || o.bytes > 0 {
+		return false
+	}
+	o.probes, o.minBytes = o.minBytes <= 0 && !o.deadline.After(o.r.Received), max(o.minBytes, 1)
+	if at := o.r.Received.Add(config.Millis(config.RemoteFetchMaxWaitMs.Of(dynamicConfig(o.d)))); at.After(o.deadline) {
+		o.deadline, o.minBytes = at, 1
+	}
+	return true
+}
+
+// refusePending tells a client that expects no wait to ask again. It would take an empty answer for a gap in the log.
+func (o *fetchOp) refusePending() {
+	for i := range o.found {
+		if f := &o.found[i]; f.result.Pending && f.err == nil && f.preferred < 0 {
+			f.err = kerr.OffsetNotAvailable
+			o.failed++
+		}
+	}
+}
+
+// lookups are the parts of a response that wait for downloads.
+type lookups struct {
+	partitions []*replica.Partition
+	open       []func() (done bool)
+}
+
+// try calls a function that fills in the answer for a partition, and keeps it if this answer is not final.
+func (l *lookups) try(d *Deps, topic string, partition int32, fill func() (done bool)) {
+	if fill() {
+		return
+	}
+	if p, err := d.Partitions.Get(topic, partition); err == nil {
+		l.partitions, l.open = append(l.partitions, p), append(l.open, fill)
+	}
+}
+
+// answer responds when all answers are final, or after the timeout.
+func (l *lookups) answer(out kmsg.Response, timeout func() time.Duration) Reply {
+	if len(l.open) == 0 {
+		return answer(out)
+	}
+	return Reply{Wait: func(ctx context.Context) Reply {
+		ctx, cancel := context.WithTimeout(ctx, timeout())
+		defer cancel()
+		_ = replica.Await(ctx, func() bool {
+			l.open = slices.DeleteFunc(l.open, func(fill func() bool) bool { return fill() })
+			return len(l.open) == 0
+		}, l.partitions...)
+		return answer(out)
+	}}
+}

@@ -1,0 +1,85 @@
+package reader
+
+import (
+	"context"
+	"fmt"
+	"unsafe"
+
+	"blumfeld/internal/bucket"
+	"blumfeld/internal/tier"
+	"blumfeld/protocol/batch"
+)
+
+// key names bytes that never change.
+type key struct {
+	folder tier.Folder
+	stamp  tier.Stamp
+	kind   tier.Kind
+	at     int64 // the position of a chunk
+}
+
+func (k key) isChunk() bool { return k.kind == tier.KindRecords }
+
+func (k key) name() string { return k.folder.Key(k.stamp, k.kind) }
+
+// object is what one download gets.
+type object struct {
+	key
+	span  tier.Span // of its entry
+	chunk tier.Chunk
+}
+
+// load downloads and checks an object. The size is that in memory.
+func (o object) load(ctx context.Context, b bucket.Store) (value any, size int64, err error) {
+	switch o.kind {
+	case tier.KindManifest:
+		m, err := o.folder.Manifest(ctx, b, o.stamp)
+		if err != nil {
+			return nil, 0, err
+		}
+		return m, sizeOfEntries(m.Entries) + sizeOf(m.Epochs), nil
+	case tier.KindPage:
+		entries, err := o.folder.Page(ctx, b, tier.Entry{Span: o.span, Stamp: o.stamp})
+		return entries, sizeOfEntries(entries), err
+	case tier.KindAborted:
+		var aborted []tier.Aborted
+		err := tier.ReadJSON(ctx, b, o.name(), &aborted)
+		return aborted, sizeOf(aborted), err
+	}
+	p := make([]byte, o.chunk.Bytes)
+	if err := b.ReadAt(ctx, o.name(), p, o.at); err != nil {
+		return nil, 0, err
+	}
+	if tier.Checksum(0, p) != o.chunk.CRC || endOf(p) != o.chunk.End {
+		return nil, 0, fmt.Errorf("%s: %w: the %d bytes at position %d are not those that were uploaded", o.name(), bucket.ErrDamaged, len(p), o.at)
+	}
+	return p, o.chunk.Bytes, nil
+}
+
+// endOf returns the offset after the last batch, or -1 if p does not consist of whole batches.
+func endOf(p []byte) (end int64) {
+	for len(p) > 0 {
+		b, rest, err := batch.Next(p)
+		if err != nil {
+			return -1
+		}
+		end, p = b.LastOffset()+1, rest
+	}
+	return end
+}
+
+// firstBatch needs bytes that endOf has accepted.
+func firstBatch(p []byte) batch.Batch {
+	b, _, _ := batch.Next(p)
+	return b
+}
+
+func sizeOf[T any](s []T) int64 { return int64(cap(s)) * int64(unsafe.Sizeof(*new(T))) }
+
+func sizeOfEntries(entries []tier.Entry) int64 {
+	size := sizeOf(entries)
+	for _, e := range entries {
+		size += sizeOf(e.Chunks)
+	}
+	return size
+}
