@@ -46,6 +46,9 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	deps := n.brokerDeps(brokers, p, c)
 	schemas := n.addRegistry(deps, brokers)
 	n.addTier(deps, live)
+	if err := n.addSteward(ctx, deps, live); err != nil {
+		return Started{}, err
+	}
 	mender := n.addMender(deps, live)
 	n.certificates.Apply(live.Apply(n.controller.Image())) // the pages must know which listeners ask for certificates
 	s = n.newServer(deps, func(s *server.Server) http.Handler {
@@ -68,7 +71,8 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	if err := c.Start(ctx); err != nil {
 		return Started{}, err
 	}
-	n.parts.push(follow(n.controller, configure, n.whileRegistered(p.apply), brokers.Apply, n.whileRegistered(c.Apply), n.whileRegistered(n.keeper.Apply), n.stopIfRemoved))
+	n.parts.push(follow(n.controller, configure, n.whileRegistered(p.apply), brokers.Apply, n.whileRegistered(c.Apply), n.whileRegistered(n.keeper.Apply),
+		n.whileRegistered(n.steward.Apply), n.stopIfRemoved))
 	n.keepHouse(p.set)
 	n.parts.push(c.StopTxns)
 

@@ -29,8 +29,11 @@ func Restore(ctx context.Context, c Config, file string, out io.Writer) error {
 	return c.withNewMetadata(ctx, out, func(o repair.Options) error { return repair.Restore(ctx, o, file, out) })
 }
 
-// Recover rebuilds lost metadata from the logs; see [repair.Recover].
+// Recover rebuilds lost metadata from the logs and the bucket; see [repair.Recover] and [repair.TakeOver].
 func Recover(ctx context.Context, c Config, out io.Writer) error {
+	if done, err := repair.TakeOver(ctx, c.rebuildOptions(), out); done || err != nil {
+		return err
+	}
 	return c.withNewMetadata(ctx, out, func(o repair.Options) error { return repair.Recover(ctx, o, out) })
 }
 
@@ -77,4 +80,12 @@ func Health(ctx context.Context, v config.Values, address string, out io.Writer)
 func (c Config) repairOptions() repair.Options {
 	c, _ = c.complete().identified() // with a wrong node id, the log directories refuse
 	return repair.Options{Options: c.dirOptions(), Network: c.Network, OpenStore: c.OpenStore, Files: c.MetadataFiles}
+}
+
+func (c Config) rebuildOptions() repair.Options {
+	c, o := c.complete(), c.repairOptions()
+	if c.hasBucket() {
+		o.Bucket, o.WasInCluster = c.openBucket(), c.wasInCluster()
+	}
+	return o
 }

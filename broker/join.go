@@ -238,7 +238,7 @@ func Token(ctx context.Context, c Config, out io.Writer) error {
 
 // withNewMetadata runs a command that fills an empty metadata store. This store has no members, so a member becomes a single node.
 func (c Config) withNewMetadata(ctx context.Context, out io.Writer, fill func(repair.Options) error) error {
-	c, o := c.complete(), c.repairOptions()
+	c, o := c.complete(), c.rebuildOptions()
 	k, err := join.OpenKeyring(c.folder(), c.Now)
 	damaged := errors.Is(err, join.ErrDamaged)
 	if err != nil && !damaged {
@@ -254,11 +254,11 @@ func (c Config) withNewMetadata(ctx context.Context, out io.Writer, fill func(re
 			o.Members = append(o.Members, m.NodeID)
 		}
 	}
-	if err := fill(o); err != nil || !k.Joined() && !damaged {
+	if err = fill(o); err != nil && !errors.Is(err, repair.ErrIncomplete) || !k.Joined() && !damaged {
 		return err
 	}
 	fmt.Fprintf(out, "this is a single node again: start it with --node-id %d and without --join\n", settings.NodeID(o.Values))
-	return c.folder().Leave()
+	return cmp.Or(c.folder().Leave(), err)
 }
 
 // joinOptions opens the keyring of a node without a configured list of voters.

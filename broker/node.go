@@ -18,6 +18,7 @@ import (
 	"blumfeld/broker/internal/faults"
 	"blumfeld/broker/internal/reset"
 	"blumfeld/broker/internal/selfcheck"
+	"blumfeld/broker/internal/steward"
 	"blumfeld/broker/join"
 	"blumfeld/broker/logdirs"
 	"blumfeld/broker/metrics"
@@ -63,6 +64,7 @@ type node struct {
 	store        store.Store
 	bucket       bucket.Store
 	keeper       *keeper.Keeper
+	steward      *steward.Steward // nil without a bucket
 	reader       *reader.Reader
 	controller   *controller.Controller
 	following    atomic.Pointer[controller.Controller] // `controller`, for goroutines that begin before it exists
@@ -119,6 +121,11 @@ func (n *node) start(ctx context.Context) (_ Started, err error) {
 	}
 	if err := n.openFiles(ctx); err != nil {
 		return Started{}, err
+	}
+	if n.hasBucket() || !isBroker {
+		if err := repair.CompleteTakeOver(ctx, n.dirOptions(), n.store, n.controller); err != nil {
+			return Started{}, err
+		}
 	}
 	if isBroker {
 		return n.startBroker(ctx)

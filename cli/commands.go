@@ -41,6 +41,12 @@ func (c command) cobra(in *call.Call, f *flags) *cobra.Command {
 	if c.name == "restore" || c.name == "recover" || c.name == "reset-metadata" {
 		cmd.Flags().BoolVar(&files.Replace, "replace", false, "set the present or damaged metadata of this node aside")
 	}
+	if c.name == "restore" || c.name == "recover" {
+		cmd.Flags().BoolVar(&files.TakeOver, "take-over", false, "with --tier: this cluster owns the bucket from now on, and its former owner only reads it")
+	}
+	if c.name == "recover" {
+		cmd.Flags().StringVar(&files.Cluster, "from-cluster", "", "with --tier: the `ID` of the cluster, if the bucket has several")
+	}
 	return cmd
 }
 
@@ -59,7 +65,7 @@ func commands() []command {
 			func(ctx context.Context, c broker.Config, args []string, out io.Writer) error {
 				return broker.Restore(ctx, c, args[0], out)
 			}},
-		{"recover", "", "rebuild lost metadata from the logs", 0, 0,
+		{"recover", "", "rebuild lost metadata from the logs; with --tier, a lost cluster from its bucket", 0, 0,
 			func(ctx context.Context, c broker.Config, _ []string, out io.Writer) error {
 				return broker.Recover(ctx, c, out)
 			}},

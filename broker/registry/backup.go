@@ -8,6 +8,7 @@ import (
 
 	"blumfeld/broker/registry/journal"
 	"blumfeld/controller/store"
+	"blumfeld/schema/registry"
 )
 
 // Batches returns the id of the topic and its committed batches, for a backup.
@@ -34,4 +35,16 @@ func SkipIDs(ctx context.Context, s store.Store) error {
 		}
 	}
 	return err
+}
+
+// IDsPrefix begins the keys with the highest ids in the metadata store.
+const IDsPrefix = idsPrefix
+
+// SkipAllIDs is SkipIDs for metadata that can be older than the first schema.
+func SkipAllIDs(ctx context.Context, s store.Store) error {
+	key := idKey(registry.DefaultContext)
+	if _, _, err := s.Txn(ctx, []store.Cond{store.IfAbsent(key)}, []store.Op{store.Put(key, []byte("0"))}); err != nil {
+		return err
+	}
+	return SkipIDs(ctx, s)
 }

@@ -118,13 +118,14 @@ const onlyVoters = "a node that is no voter must run for a backup"
 
 // contents is what a backup has.
 type contents struct {
-	keys    int
-	image   *metadata.Image
-	schemas schemas
+	keys      int
+	image     *metadata.Image
+	schemas   schemas
+	deletions []metadata.TierDeletion
 }
 
 // checkBackup reads a whole backup.
-func checkBackup(ctx context.Context, file *os.File) (c contents, err error) {
+func checkBackup(ctx context.Context, file io.ReadSeeker) (c contents, err error) {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return c, err
 	}
@@ -133,9 +134,20 @@ func checkBackup(ctx context.Context, file *os.File) (c contents, err error) {
 	if c.keys, err = metadata.ReadBackup(ctx, in, s); err != nil {
 		return c, err
 	}
+	if c.image, err = loadImage(ctx, s); err != nil {
+		return c, err
+	}
+	kvs, _, err := s.Range(ctx, metadata.TierDeletionsPrefix)
+	if c.deletions = metadata.TierDeletions(kvs); err == nil {
+		c.schemas, err = readSchemas(ctx, in)
+	}
+	return c, err
+}
+
+func loadImage(ctx context.Context, s store.Store) (*metadata.Image, error) {
 	kvs, revision, err := s.Range(ctx, metadata.Prefix)
 	if err != nil {
-		return c, err
+		return nil, err
 	}
 	if conds, ops := metadata.UpgradeFormat(kvs); len(ops) > 0 {
 		if _, _, err = s.Txn(ctx, conds, ops); err == nil {
@@ -144,11 +156,9 @@ func checkBackup(ctx context.Context, file *os.File) (c contents, err error) {
 	}
 	replay, unknown := metadata.Load(kvs, revision, func(string, error) {})
 	if err := errors.Join(err, unknown); err != nil {
-		return c, err
+		return nil, err
 	}
-	c.image = replay.Image()
-	c.schemas, err = readSchemas(ctx, in)
-	return c, err
+	return replay.Image(), nil
 }
 
 // Restore fills an empty metadata store from a backup. Like Recover, it also reads the logs, which can be newer than
@@ -164,7 +174,7 @@ func Restore(ctx context.Context, o Options, file string, out io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
-	return o.rebuild(ctx, saved.image.ClusterID(), out, func(ctx context.Context, n *stopped) error {
+	return o.rebuild(ctx, saved.image, out, func(ctx context.Context, n *stopped) error {
 		if _, err := in.Seek(0, io.SeekStart); err != nil {
 			return err
 		}

@@ -24,13 +24,15 @@ import (
 // Recover rebuilds lost metadata from the logs: topics with their ids, partitions and leader epochs. The configurations of topics and the
 // members of groups are not in the logs, so they stay lost. Committed offsets and the progress of share groups are in the logs and are not
 // lost. Recover prints which topics it has rebuilt. If the broker still has metadata, Recover returns an error, unless Files.Replace is set.
+// With a bucket, Recover begins with its snapshots, and needs no log.
 func Recover(ctx context.Context, o Options, out io.Writer) error {
-	return o.rebuild(ctx, "", out, func(ctx context.Context, n *stopped) error { return n.closeAccess(ctx, out) })
+	return o.rebuild(ctx, nil, out, func(ctx context.Context, n *stopped) error { return n.closeAccess(ctx, out) })
 }
 
 // rebuild calls the function `fill` to fill an empty metadata store. Then it adjusts the metadata to the logs. It creates the
 // topics that only the logs have. It raises leader epochs, coordinator epochs, producer ids and producer epochs above the values in the logs.
-func (o Options) rebuild(ctx context.Context, clusterID string, out io.Writer, fill func(context.Context, *stopped) error) (err error) {
+// `file` is the metadata of the backup, or nil.
+func (o Options) rebuild(ctx context.Context, file *metadata.Image, out io.Writer, fill func(context.Context, *stopped) error) (err error) {
 	n := newStopped(o)
 	defer n.close(&err)
 	if err := n.dirs.Open(logstore.OpenDir); err != nil {
@@ -40,10 +42,14 @@ func (o Options) rebuild(ctx context.Context, clusterID string, out io.Writer, f
 	if err := n.dirs.Inventory.CheckRebuild(n.dirs.ClusterID()); err != nil {
 		return err
 	}
-	if clusterID != "" { // the backup of another cluster must change nothing
-		if err := n.dirs.CheckClusterID(clusterID, false); err != nil {
+	if file != nil { // the backup of another cluster must change nothing
+		if err := n.dirs.CheckClusterID(file.ClusterID(), false); err != nil {
 			return err
 		}
+	}
+	back, err := n.findCluster(ctx, file, out)
+	if err != nil {
+		return err
 	}
 	if err := n.openForRebuild(ctx, out); err != nil {
 		return err
@@ -54,7 +60,12 @@ func (o Options) rebuild(ctx context.Context, clusterID string, out io.Writer, f
 	case err != nil:
 		return err
 	}
-	if err := fill(ctx, n); err != nil {
+	if back != nil {
+		err = back.fill(ctx, fill)
+	} else {
+		err = fill(ctx, n)
+	}
+	if err != nil {
 		return err
 	}
 	if err := n.startController(ctx, cmp.Or(n.dirs.ClusterID(), n.dirs.Inventory.Owner())); err != nil {
@@ -62,6 +73,11 @@ func (o Options) rebuild(ctx context.Context, clusterID string, out io.Writer, f
 	}
 	if err := n.dirs.CheckClusterID(n.controller.Image().ClusterID(), true); err != nil {
 		return err
+	}
+	if back != nil {
+		if err := back.bringSchemas(ctx); err != nil {
+			return err
+		}
 	}
 	f := findings{epochs: make(map[controller.TopicRef][]int32), producers: make(map[int64]int16), shares: make(shareProgress)}
 	if err := f.read(ctx, n, out); err != nil {
@@ -74,9 +90,22 @@ func (o Options) rebuild(ctx context.Context, clusterID string, out io.Writer, f
 	if err := f.chooseTopics(ctx, n.controller, out); err != nil {
 		return err
 	}
+	if back != nil {
+		if err := back.bringTopics(ctx, &f); err != nil {
+			return err
+		}
+		if back.alone {
+			others = n.otherBrokers()
+		}
+	}
 	adopted, err := f.reconcile(ctx, n.Values, n.controller, len(others) > 0)
 	if err != nil {
 		return err
+	}
+	if back != nil {
+		if err := cmp.Or(back.bringOffsets(ctx, &f, len(others) > 0), back.settle(ctx)); err != nil {
+			return err
+		}
 	}
 	image := n.controller.Image()
 	shares := f.shares.groups(func(topic [16]byte) bool { _, ok := image.TopicByID(topic); return ok })
@@ -103,7 +132,7 @@ func (o Options) rebuild(ctx context.Context, clusterID string, out io.Writer, f
 		return err
 	}
 	adopted = slices.DeleteFunc(adopted, metadata.IsInternalTopic) // users do not configure internal topics
-	fmt.Fprintf(out, "%d topics in the metadata, %d of them rebuilt from the logs\n", topicsIn(n.controller), len(adopted))
+	fmt.Fprintf(out, "%d topics in the metadata, %d of them rebuilt from the logs\n", topicsIn(n.controller.Image()), len(adopted))
 	if len(adopted) > 0 {
 		fmt.Fprintf(out, "rebuilt, with %s: %s\n", configuration, strings.Join(adopted, ", "))
 	}
@@ -112,6 +141,9 @@ func (o Options) rebuild(ctx context.Context, clusterID string, out io.Writer, f
 	}
 	if unknown := n.dirs.Inventory.Unknown(n.controller.Image()); len(unknown) > 0 {
 		fmt.Fprintf(out, "not rebuilt, because their folders are missing, or their topics were deleted: %s\n", strings.Join(unknown, ", "))
+	}
+	if back != nil {
+		return back.report(&f)
 	}
 	return nil
 }
@@ -244,9 +276,8 @@ func (f *findings) chooseTopics(ctx context.Context, c *controller.Controller, o
 			continue
 		case known:
 			fmt.Fprintf(out, "the topic %s was created again: the one in the logs replaces the one in the backup\n", ref.Name)
-			results, rev := c.DeleteTopics(ctx, []controller.TopicRef{{ID: t.ID}})
-			if _, err := c.WaitRevision(ctx, rev); err != nil || results[0].Err != nil {
-				return errors.Join(err, results[0].Err)
+			if err := dropTopic(ctx, c, t.ID); err != nil {
+				return err
 			}
 		}
 		chosen[ref.Name] = true
@@ -302,8 +333,8 @@ func (f *findings) reconcile(ctx context.Context, values config.Values, c *contr
 }
 
 // topicsIn returns the number of topics that are not internal.
-func topicsIn(c *controller.Controller) (n int) {
-	for t := range c.Image().Topics() {
+func topicsIn(image *metadata.Image) (n int) {
+	for t := range image.Topics() {
 		if !t.Internal {
 			n++
 		}

@@ -13,6 +13,7 @@ import (
 	"blumfeld/broker/settings"
 	"blumfeld/controller"
 	"blumfeld/controller/store"
+	"blumfeld/internal/bucket"
 	"blumfeld/logstore"
 )
 
@@ -23,6 +24,9 @@ type Options struct {
 	OpenStore func(ctx context.Context, dir string, nodeID int32, logger *slog.Logger) (store.Store, error)
 	Files     Files
 	Members   []int32 // of the joined cluster, as far as this node knows them
+
+	Bucket       bucket.Store // nil without tiered storage
+	WasInCluster bool         // the log directories have served in a cluster with other nodes
 }
 
 // stopped has the files of a stopped node. Each command opens what it needs.

@@ -17,6 +17,9 @@ type Files struct {
 	Exist    func(dir string) bool
 	SetAside func(dir string) (kept string, err error)
 	Read     func(ctx context.Context, dir string, nodeID int32, logger *slog.Logger, read func(store.Store) error) error
+
+	TakeOver bool   // the user wants this cluster to own the bucket
+	Cluster  string // the user's choice among the clusters in the bucket
 }
 
 const replaceAdvice = "if it is damaged or wrong, and no majority of controllers has it, run the command again with --replace, which keeps the old files"

@@ -27,6 +27,9 @@ func epochAt(now time.Time) int32 {
 	return int32(min(max(now.Unix()-year2000, 0)/2, highest))
 }
 
+// SkipEpoch returns a leader epoch beyond those that a partition can have had after `known`.
+func SkipEpoch(known int32, now time.Time) int32 { return max(known, epochAt(now)) + metadata.EpochGap }
+
 // firstProducerID returns where a counter continues that has lost changes. With the same ids a second time, leaders would drop new batches
 // as duplicates. So the result depends on the clock even if the counter is ahead of it, as it is in a backup from soon after a recovery.
 func firstProducerID(next int64, now time.Time) int64 {

@@ -1,0 +1,196 @@
+// Package steward owns what a running cluster does so that it can come back from its bucket: the contents and times of its snapshots, and
+// the turns of the janitor. It must not know requests, or the records of users' topics.
+//
+// The leader of a partition uploads its offsets, share states or schemas. The broker that clients see as the controller does the rest.
+package steward
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"blumfeld/broker/config"
+	"blumfeld/broker/replica"
+	"blumfeld/controller"
+	"blumfeld/controller/metadata"
+	"blumfeld/controller/store"
+	"blumfeld/internal/background"
+	"blumfeld/internal/backoff"
+	"blumfeld/internal/bucket"
+	"blumfeld/internal/tier"
+	"blumfeld/internal/tier/estate"
+)
+
+// Options configures a Steward.
+type Options struct {
+	NodeID     int32
+	Values     func() config.Values
+	Controller *controller.Controller
+	Store      store.Store
+	Set        *replica.Set
+	Bucket     bucket.Store
+	Schemas    func(context.Context) (topic [16]byte, batches []byte, err error)
+	Now        func() time.Time
+	Logger     *slog.Logger
+}
+
+// Steward serves one broker.
+type Steward struct {
+	o       Options
+	cluster estate.Cluster
+	jobs    [2]job  // apart, because the deletion of a large topic takes long
+	urgent  []int64 // a change of these numbers does not wait for the period; only Apply uses them
+	uploads
+
+	mu      sync.Mutex // also guards the errors of the jobs
+	unknown []string
+}
+
+type job struct {
+	failure  string
+	round    func(context.Context, *metadata.Image) error
+	first    time.Duration // the pause after a change, which then grows to the period; 0: always the period
+	changed  chan struct{}
+	stop     func()
+	err      error
+	failedAt time.Time
+}
+
+// New returns a steward, which begins with the first Apply.
+func New(o Options) *Steward {
+	s := &Steward{o: o, cluster: estate.Cluster{Bucket: o.Bucket, ID: o.Controller.Image().ClusterID()}}
+	s.jobs = [...]job{
+		{failure: "cannot upload the snapshots from which the cluster could come back", round: s.upload},
+		{failure: "cannot look for the objects of deleted topics", round: s.clean, first: config.Millis(config.RemoteLogManagerTaskIntervalMs.Of(o.Values()))},
+	}
+	return s
+}
+
+// Apply follows the images that the set has applied. s can be nil.
+func (s *Steward) Apply(image *metadata.Image) {
+	if s == nil || image.Format() < metadata.Format5 {
+		return
+	}
+	urgent := []int64{int64(image.ControllerID()), int64(len(image.AwaitedBrokers())), image.TierOwner().Generation, int64(s.period())}
+	for t := range image.Topics() {
+		if image.Tiered(t) || slices.Contains(ownTopics(), t.Name) {
+			urgent = append(urgent, t.ModRevision, t.ConfigRevision)
+		}
+	}
+	if slices.Equal(urgent, s.urgent) {
+		return
+	}
+	s.urgent = urgent
+	for i := range s.jobs {
+		j := &s.jobs[i]
+		if j.stop == nil {
+			j.changed = make(chan struct{}, 1)
+			j.stop = background.Go(func(ctx context.Context) { s.run(ctx, j) })
+		}
+		select {
+		case j.changed <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// Stop ends all work and waits for it. Apply must not be called any more.
+func (s *Steward) Stop() {
+	for i := range s.jobs {
+		if stop := s.jobs[i].stop; stop != nil {
+			stop()
+		}
+	}
+}
+
+// Status is what a user should know.
+type Status struct {
+	Unknown []string      // folders that are kept, although no tiered topic has them; only one broker looks for them
+	Err     error         // of the last attempt to upload snapshots or to delete; never tier.ErrReadOnly
+	Failing time.Duration // for so long all attempts have failed
+}
+
+// Status sends no request. s can be nil.
+func (s *Steward) Status() Status {
+	if s == nil {
+		return Status{}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := range s.jobs {
+		if j := &s.jobs[i]; j.err != nil {
+			return Status{s.unknown, j.err, s.o.Now().Sub(j.failedAt)}
+		}
+	}
+	return Status{Unknown: s.unknown}
+}
+
+func (s *Steward) period() time.Duration { return config.Millis(config.TierUploadMs.Of(s.o.Values())) }
+
+func (s *Steward) run(ctx context.Context, j *job) {
+	const shortest, longestRetry = time.Second, 30 * time.Second
+	pause := s.period()
+	for next := time.After(pause); ; {
+		select {
+		case <-j.changed:
+			pause = cmp.Or(j.first, s.period())
+		case <-next:
+			pause = min(2*pause, max(j.first, s.period()))
+		case <-ctx.Done():
+			return
+		}
+		next = time.After(pause)
+		if err := j.round(ctx, s.o.Controller.Image()); ctx.Err() == nil {
+			if failing, again := s.note(j, err); again {
+				next = time.After(min(failing, longestRetry, pause))
+			}
+		}
+		backoff.Sleep(ctx, min(shortest, pause/2)) // many changes share one round
+	}
+}
+
+// errSkip ends an upload that is for another broker or a later round.
+var errSkip = errors.New("the snapshot is skipped")
+
+// note stores the result of a round, and logs the first failure of a series.
+func (s *Steward) note(j *job, err error) (failing time.Duration, again bool) {
+	if errors.Is(err, tier.ErrReadOnly) {
+		err = nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err != nil && j.err == nil {
+		if s.jobs[0].err == nil && s.jobs[1].err == nil {
+			s.o.Logger.Warn(j.failure, "err", err)
+		}
+		j.failedAt = s.o.Now()
+	}
+	j.err = err
+	return s.o.Now().Sub(j.failedAt), err != nil
+}
+
+// presides reports whether this broker works for the whole cluster. Rebuilt metadata first waits for the topics of all brokers.
+func (s *Steward) presides(image *metadata.Image) bool {
+	return image.ControllerID() == s.o.NodeID && len(image.AwaitedBrokers()) == 0
+}
+
+func (s *Steward) clean(ctx context.Context, image *metadata.Image) (err error) {
+	var unknown []string
+	if s.presides(image) {
+		j := estate.Janitor{Cluster: s.cluster, Controller: s.o.Controller, ReadOnly: config.TierReadOnly.Of(s.o.Values())}
+		if err = j.Bury(ctx); err == nil {
+			unknown, err = j.Sweep(ctx)
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(unknown) > 0 && !slices.Equal(unknown, s.unknown) {
+		s.o.Logger.Warn("the bucket has objects of no tiered topic, and they are kept", "folders", len(unknown), "first", unknown[:min(len(unknown), 10)])
+	}
+	s.unknown = unknown
+	return err
+}

@@ -1,0 +1,284 @@
+package repair
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"blumfeld/broker/config"
+	"blumfeld/broker/registry"
+	"blumfeld/controller/metadata"
+	"blumfeld/controller/store"
+	"blumfeld/internal/tier"
+	"blumfeld/internal/tier/estate"
+)
+
+// ErrIncomplete means that the metadata is rebuilt, but without what damaged objects had.
+var ErrIncomplete = errors.New("all else is back, and this cluster only reads the bucket: repair them and run the command again with --replace, " +
+	"or go on without them with `blumfeld recover --tier URL --take-over`")
+
+// comeback is the bucket's part in a rebuild. It is nil without a bucket.
+type comeback struct {
+	*stopped
+	out     io.Writer
+	cluster estate.Cluster
+	file    *metadata.Image // of the backup; nil for Recover
+	owner   tier.Owner
+
+	snapshot *estate.Snapshot // of the metadata; nil if there is none
+	saved    contents         // of the snapshot
+	parts    []*estate.Snapshot
+	topics   map[[16]byte]estate.Topic
+	damaged  []error
+
+	// alone means that no other broker is expected to have logs. Then this one gets all partitions, and the offsets from the bucket.
+	alone bool
+}
+
+// findCluster chooses the cluster in the bucket, and changes nothing.
+func (n *stopped) findCluster(ctx context.Context, file *metadata.Image, out io.Writer) (_ *comeback, err error) {
+	if n.Bucket == nil {
+		if n.Files.TakeOver || n.Files.Cluster != "" {
+			return nil, errors.New("--take-over and --from-cluster need --tier")
+		}
+		return nil, nil
+	}
+	id := cmp.Or(n.dirs.ClusterID(), n.dirs.Inventory.Owner())
+	if file != nil {
+		id = file.ClusterID()
+	}
+	if id == "" {
+		if id, err = n.chooseCluster(ctx); err != nil {
+			return nil, err
+		}
+	}
+	c := &comeback{stopped: n, out: out, file: file, saved: contents{image: new(metadata.Image)}}
+	var exists bool
+	if c.cluster, exists, err = n.ownCluster(ctx, id); err != nil {
+		return nil, err
+	}
+	if !exists { // with a wrong URL, tiered topics would lose their pointers
+		if file == nil || hasUploads(file) {
+			return nil, fmt.Errorf("this directory or backup belongs to cluster %s, of which the bucket has nothing: check --tier, "+
+				"give a new machine an empty directory with --log-dirs, or leave --tier out if the cluster has never uploaded anything", id)
+		}
+		return nil, nil
+	}
+	return c, nil
+}
+
+func (o Options) ownCluster(ctx context.Context, id string) (c estate.Cluster, exists bool, err error) {
+	switch c = (estate.Cluster{Bucket: o.Bucket, ID: id}); {
+	case o.Files.TakeOver && config.TierReadOnly.Of(o.Values):
+		return c, false, fmt.Errorf("--take-over contradicts %s", config.TierReadOnly.Name())
+	case cmp.Or(o.Files.Cluster, id) != id:
+		return c, false, fmt.Errorf("this node belongs to cluster %s, not to %s: give it an empty directory with --log-dirs", id, o.Files.Cluster)
+	}
+	exists, err = c.Exists(ctx)
+	return c, exists, err
+}
+
+func hasUploads(image *metadata.Image) bool {
+	for t := range image.Topics() {
+		for n := range t.Partitions {
+			if image.Tier(t.ID, int32(n)).Live() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (o Options) chooseCluster(ctx context.Context) (string, error) {
+	ids, err := estate.Clusters(ctx, o.Bucket)
+	switch {
+	case err != nil:
+		return "", err
+	case len(ids) == 0:
+		return "", errors.New("the bucket has no cluster: check --tier and its prefix")
+	case slices.Contains(ids, o.Files.Cluster) || len(ids) == 1 && o.Files.Cluster == "":
+		return cmp.Or(o.Files.Cluster, ids[0]), nil
+	}
+	for i, id := range ids {
+		ids[i] = fmt.Sprintf("%q", id)
+		if s, _, _ := (estate.Cluster{Bucket: o.Bucket, ID: id}).Load(ctx, estate.MetadataPart); s != nil {
+			if saved, err := checkBackup(ctx, bytes.NewReader(s.Body)); err == nil {
+				ids[i] += fmt.Sprintf(" (%d topics, changed at %s)", topicsIn(saved.image), clock(s.Time))
+			}
+		}
+	}
+	return "", fmt.Errorf("choose one of the bucket's clusters with --from-cluster=ID: %s", strings.Join(ids, ", "))
+}
+
+func clock(ms int64) string {
+	if ms <= 0 {
+		return "an unknown time"
+	}
+	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z")
+}
+
+// read takes the bucket over if the user wants that, and then reads it. The manifests come last, so that they cover the most offsets.
+func (c *comeback) read(ctx context.Context) (err error) {
+	if c.Files.TakeOver {
+		c.owner, err = c.cluster.TakeOver(ctx)
+	} else {
+		c.owner.ReadOnly = true
+		c.owner.Generation, err = c.cluster.Generation(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	parts, err := c.cluster.Parts(ctx)
+	if err != nil {
+		return err
+	}
+	for _, part := range slices.Sorted(slices.Values(parts)) {
+		s, damaged, err := c.cluster.Load(ctx, part)
+		switch c.damaged = append(c.damaged, damaged...); {
+		case err != nil:
+			return err
+		case s == nil:
+		case part != estate.MetadataPart:
+			c.parts = append(c.parts, s)
+		default:
+			c.snapshot = s
+			if c.saved, err = checkBackup(ctx, bytes.NewReader(s.Body)); err != nil {
+				return fmt.Errorf("the metadata in the bucket: %w", err)
+			}
+		}
+	}
+	topics, err := c.cluster.TopicsSince(ctx, c.known)
+	c.topics = make(map[[16]byte]estate.Topic)
+	for _, t := range topics {
+		c.topics[t.ID] = t
+	}
+	c.saved.deletions = slices.DeleteFunc(c.saved.deletions, func(d metadata.TierDeletion) bool { return d.Generation != c.saved.image.TierOwner().Generation })
+	for _, d := range c.saved.deletions {
+		c.topics[d.Topic] = estate.Topic{ID: d.Topic, Deleted: true}
+	}
+	return err
+}
+
+// known returns the newer pointer of the snapshot and the backup. That of a cluster which only reads says nothing about the bucket.
+func (c *comeback) known(topic [16]byte, n int32) tier.Pointer {
+	p := c.saved.image.Tier(topic, n)
+	if c.file != nil && !c.file.TierOwner().ReadOnly {
+		if q := c.file.Tier(topic, n); cmp.Or(q.Stamp.Compare(p.Stamp), cmp.Compare(q.Start, p.Start)) > 0 {
+			return q
+		}
+	}
+	return p
+}
+
+// fill fills the store from the snapshot, or else with the command's own function. From then on, a broker refuses an unfinished rebuild.
+func (c *comeback) fill(ctx context.Context, own func(context.Context, *stopped) error) error {
+	if err := c.dirs.CheckClusterID(c.cluster.ID, true); err != nil {
+		return err
+	}
+	if err := c.read(ctx); err != nil {
+		return err
+	}
+	if c.file != nil || c.snapshot == nil {
+		if c.file == nil {
+			fmt.Fprintln(c.out, "the bucket has no snapshot of the metadata")
+		}
+		return own(ctx, c.stopped)
+	}
+	fmt.Fprintf(c.out, "cluster %s: configurations, users, ACLs and quotas are those uploaded at %s\n", c.cluster.ID, clock(c.snapshot.Time))
+	if c.snapshot.Authorizer && c.Values.Policy() == nil {
+		fmt.Fprintln(c.out, "the cluster had an authorizer: start this node with --secure or with its old properties, or everybody can read everything")
+	}
+	_, err := metadata.ReadBackup(ctx, bytes.NewReader(c.snapshot.Body), c.store)
+	return err
+}
+
+// part returns the topic of a snapshot, unless this belongs to an earlier one.
+func (c *comeback) part(s *estate.Snapshot) (*metadata.Topic, bool) {
+	t, ok := c.controller.Image().Topic(s.Topic)
+	return t, ok && metadata.FormatID(t.ID) == s.TopicID && s.Partition >= 0 && int(s.Partition) < len(t.Partitions)
+}
+
+// current reports whether a snapshot of a partition belongs to a topic that was not deleted later.
+func (c *comeback) current(s *estate.Snapshot) bool {
+	t, ok := c.saved.image.Topic(s.Topic)
+	return ok && metadata.FormatID(t.ID) == s.TopicID || c.snapshot == nil || s.Time >= c.snapshot.Time
+}
+
+// bringSchemas must run before the logs are read.
+func (c *comeback) bringSchemas(ctx context.Context) error {
+	c.alone = c.Values.HasRole("broker") && len(c.Members) == 0 && !c.WasInCluster && (c.file == nil || len(c.otherBrokers()) == 0)
+	for _, s := range c.parts {
+		if id, ok := metadata.ParseID(s.TopicID); ok && s.Topic == metadata.SchemasTopic && c.current(s) {
+			if err := c.restoreSchemas(ctx, schemas{id, s.Body}, io.Discard); err != nil {
+				return err
+			}
+		}
+	}
+	return registry.SkipAllIDs(ctx, c.store)
+}
+
+// write returns when the Image has the changes.
+func (n *stopped) write(ctx context.Context, ops ...store.Op) error {
+	for chunk := range store.ChunkOps(ops) {
+		if _, _, err := n.store.Txn(ctx, nil, chunk); err != nil {
+			return err
+		}
+	}
+	_, err := n.controller.Sync(ctx)
+	return err
+}
+
+// settle stores the owner. After damage the user decides again, because an owner deletes what no manifest names.
+func (c *comeback) settle(ctx context.Context) error {
+	c.owner.ReadOnly = c.owner.ReadOnly || len(c.damaged) > 0
+	ops := []store.Op{metadata.SetTierOwner(c.owner)}
+	for _, d := range c.saved.deletions {
+		d.Generation = c.owner.Generation
+		ops = append(ops, d.Record())
+	}
+	return c.write(ctx, ops...)
+}
+
+func (c *comeback) report(f *findings) error {
+	var empty []string
+	image := c.controller.Image()
+	for t := range image.Topics() {
+		_, hasLogs := f.epochs[refOf(t)]
+		if found := c.topics[t.ID]; c.Values.Topic(t.Configs).RemoteStorage {
+			complete, more := found.Partitions[0].Complete, ""
+			for n := range t.Partitions {
+				complete = min(complete, found.Partitions[int32(n)].Complete)
+			}
+			if hasLogs || !c.alone {
+				more = " in the bucket; the logs can have more"
+			}
+			fmt.Fprintf(c.out, "%s: complete up to %s%s\n", t.Name, clock(complete), more)
+		} else if c.alone && !hasLogs && !t.Internal && t.Name != metadata.SchemasTopic {
+			empty = append(empty, t.Name)
+		}
+	}
+	if len(empty) > 0 {
+		fmt.Fprintf(c.out, "not tiered, so empty now: %s\n", strings.Join(empty, ", "))
+	}
+	if !c.Values.HasRole("broker") {
+		fmt.Fprintln(c.out, "this node is no broker, so it takes no offsets or schemas from the bucket: if all disks are lost, use a node with both roles")
+	}
+	for _, err := range c.damaged {
+		fmt.Fprintln(c.out, err)
+	}
+	switch {
+	case len(c.damaged) > 0:
+		return fmt.Errorf("%d object(s) are missing or damaged (%w); %w", len(c.damaged), c.damaged[0], ErrIncomplete)
+	case c.owner.ReadOnly:
+		fmt.Fprintln(c.out, "this cluster only reads the bucket, and uploads nothing: unless this is a drill, run `blumfeld recover --tier URL --take-over`")
+	default:
+		fmt.Fprintln(c.out, "this cluster owns the bucket now: start all nodes with the same --tier")
+	}
+	return nil
+}

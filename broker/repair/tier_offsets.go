@@ -1,0 +1,134 @@
+package repair
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/broker/internal/hint"
+	"blumfeld/broker/internal/steward"
+	"blumfeld/broker/replica"
+	"blumfeld/broker/share"
+	"blumfeld/broker/share/state"
+	"blumfeld/controller/metadata"
+	"blumfeld/logstore"
+	"blumfeld/protocol/batch"
+)
+
+// bringOffsets adds the committed offsets and share states of the bucket to the logs of a broker that is alone.
+func (c *comeback) bringOffsets(ctx context.Context, f *findings, waits bool) error {
+	if err := hint.SkipProducers(ctx, c.store, c.controller.Image(), c.Now()); err != nil || !c.alone {
+		return err
+	}
+	image, logs, ends := c.controller.Image(), make(logDirs), make(map[replica.Key]int64)
+	for _, dir := range c.dirs.All {
+		for _, found := range dir.Logs() {
+			if _, ok := image.TopicByID(found.TopicID); ok {
+				log, err := c.openLog(dir, found)
+				if err != nil {
+					return err
+				}
+				logs[found], ends[replica.Key{Topic: found.TopicID, Partition: found.Partition}] = dir, log.Offsets().LogEnd
+			}
+		}
+	}
+	l := lowering{image, ends, c.Now().UnixMilli()}
+	for _, s := range c.parts {
+		t, ok := c.part(s)
+		if !ok || !t.Internal {
+			continue
+		}
+		log, err := c.logOf(logs, t, s.Partition)
+		if err == nil {
+			err = cmp.Or(l.merge(ctx, log, s.Body, t.Partitions[s.Partition].LeaderEpoch-1), f.shares.read(ctx, log))
+		}
+		if err != nil {
+			return fmt.Errorf("%s-%d: %w", t.Name, s.Partition, err)
+		}
+	}
+	if waits {
+		return c.createLogs(logs)
+	}
+	return nil
+}
+
+// lowering moves the progress of groups back to the records that are left. Otherwise they would skip new ones.
+type lowering struct {
+	image *metadata.Image
+	ends  map[replica.Key]int64 // of the local logs
+	now   int64
+}
+
+func (l lowering) end(topic [16]byte, n int32) int64 {
+	return max(l.ends[replica.Key{Topic: topic, Partition: n}], l.image.Tier(topic, n).Next())
+}
+
+// merge appends the saved records that are newer than those of the log. So it can be repeated.
+func (l lowering) merge(ctx context.Context, log *logstore.Log, saved []byte, epoch int32) error {
+	own, end := steward.NewFold(log.Topic()), log.Offsets().LogEnd
+	if err := replica.ReadBatches(ctx, func() *logstore.Log { return log }, end, own.Add); err != nil {
+		return err
+	}
+	lower := l.offset
+	if log.Topic() == metadata.ShareGroupStateTopic {
+		lower = l.shareState
+	}
+	var records []batch.Record
+	for len(saved) > 0 {
+		b, rest, err := batch.Next(saved)
+		if saved = rest; err != nil {
+			return err
+		}
+		for r, err := range b.Records() {
+			if err != nil {
+				return err
+			}
+			if r.Value = lower(r); own.Lacks(r) {
+				records = append(records, r)
+			}
+		}
+	}
+	if len(records) == 0 {
+		return nil
+	}
+	err := errors.Join(log.AppendAsFollower(steward.Batches(records, end, epoch)), log.Flush())
+	log.SetHighWatermark(log.Offsets().LogEnd)
+	return err
+}
+
+// offset returns the new value of a record of __consumer_offsets. Its retention begins again, because the group has lost its members.
+func (l lowering) offset(r batch.Record) []byte {
+	var key kmsg.OffsetCommitKey
+	var v kmsg.OffsetCommitValue
+	if key.ReadFrom(r.Key) != nil || key.Version > 1 || v.ReadFrom(r.Value) != nil {
+		return r.Value
+	}
+	t, ok := l.image.Topic(key.Topic)
+	if !ok || cmp.Or(v.TopicID, t.ID) != t.ID {
+		return nil
+	}
+	v.Offset, v.LeaderEpoch, v.CommitTimestamp = min(v.Offset, l.end(t.ID, key.Partition)), -1, l.now
+	return v.AppendTo(nil)
+}
+
+// shareState returns the new value of a record of __share_group_state.
+func (l lowering) shareState(r batch.Record) []byte {
+	k, s, ok, _ := state.Decode(r.Key, r.Value)
+	if !ok || s.Kind != state.Snapshot {
+		return r.Value
+	}
+	end := l.end(k.TopicID, k.Partition)
+	s.Start, s.LeaderEpoch, s.Complete = min(s.Start, end), 0, min(s.Complete, 0)
+	s.Batches = slices.DeleteFunc(s.Batches, func(b share.Batch) bool { return b.First >= end })
+	for i := range s.Batches {
+		b := &s.Batches[i]
+		if b.Last = min(b.Last, end-1); s.Complete >= 0 && (b.Delivery == share.Acknowledged || b.Delivery == share.Archived) {
+			s.Complete += int32(b.Last - b.First + 1)
+		}
+	}
+	return s.AppendValue(nil)
+}

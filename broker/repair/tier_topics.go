@@ -1,0 +1,228 @@
+package repair
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/broker/config"
+	"blumfeld/broker/internal/hint"
+	"blumfeld/broker/settings"
+	"blumfeld/controller"
+	"blumfeld/controller/metadata"
+	"blumfeld/controller/store"
+	"blumfeld/internal/tier"
+	"blumfeld/internal/tier/estate"
+	"blumfeld/logstore"
+)
+
+func refOf(t *metadata.Topic) controller.TopicRef { return controller.TopicRef{Name: t.Name, ID: t.ID} }
+
+// dropTopic removes a topic from the metadata. No user has asked for this, so its objects stay.
+func dropTopic(ctx context.Context, c *controller.Controller, id [16]byte) error {
+	results, rev := c.DeleteTopics(ctx, []controller.TopicRef{{ID: id}})
+	_, err := c.WaitRevision(ctx, rev)
+	return errors.Join(err, results[0].Err, c.ForgetTierDeletions(ctx, []metadata.TierDeletion{{Topic: id}}))
+}
+
+// lastSeen returns the latest time at which a topic is known to have existed.
+func (c *comeback) lastSeen(id [16]byte) (ms int64) {
+	if _, ok := c.saved.image.TopicByID(id); ok {
+		ms = c.snapshot.Time
+	}
+	for _, p := range c.topics[id].Partitions {
+		ms = max(ms, p.Complete)
+	}
+	return ms
+}
+
+// bringTopics makes the topics of the metadata those of the bucket. As in chooseTopics, one that has logs here always stays.
+func (c *comeback) bringTopics(ctx context.Context, f *findings) error {
+	logs := make(map[string][16]byte)
+	for ref := range f.epochs {
+		logs[ref.Name] = ref.ID
+	}
+	for t := range c.controller.Image().Topics() {
+		if c.topics[t.ID].Deleted && logs[t.Name] != t.ID {
+			fmt.Fprintf(c.out, "the topic %s was deleted\n", t.Name)
+			if err := dropTopic(ctx, c.controller, t.ID); err != nil {
+				return err
+			}
+		}
+	}
+	for _, found := range slices.SortedFunc(maps.Values(c.topics), func(a, b estate.Topic) int {
+		return cmp.Or(cmp.Compare(c.lastSeen(b.ID), c.lastSeen(a.ID)), slices.Compare(a.ID[:], b.ID[:]))
+	}) {
+		if err := c.bringTopic(ctx, found, logs); err != nil {
+			return err
+		}
+	}
+	for _, s := range c.parts {
+		id, ok := metadata.ParseID(s.TopicID)
+		_, exists := c.controller.Image().Topic(s.Topic)
+		if ok && !exists && c.alone && metadata.IsInternalTopic(s.Topic) && cmp.Or(logs[s.Topic], id) == id {
+			if err := c.addTopic(ctx, s.Topic, id, s.Partitions, settings.ClaimedTopic(c.Values, s.Topic)); err != nil {
+				return err
+			}
+		}
+	}
+	var ops []store.Op
+	for t := range c.controller.Image().Topics() {
+		ops = append(ops, c.rewrite(*t, f)...)
+	}
+	return c.write(ctx, ops...)
+}
+
+// bringTopic adds a topic that only the bucket has. Of two with one name, the later one wins.
+func (c *comeback) bringTopic(ctx context.Context, found estate.Topic, logs map[string][16]byte) error {
+	image := c.controller.Image()
+	if _, ok := image.TopicByID(found.ID); ok || found.Deleted || len(found.Partitions) == 0 {
+		c.damaged = append(c.damaged, found.Damaged...)
+		return nil
+	}
+	if t, ok := c.saved.image.TopicByID(found.ID); ok {
+		found.Name = t.Name
+	}
+	rival, taken := image.Topic(found.Name)
+	var err error = kerr.TopicAlreadyExists
+	if cmp.Or(logs[found.Name], found.ID) == found.ID && (!taken || c.lastSeen(rival.ID) < c.lastSeen(found.ID)) {
+		if c.damaged = append(c.damaged, found.Damaged...); taken {
+			fmt.Fprintf(c.out, "the topic %s was created again: the later one comes back\n", found.Name)
+			if err := dropTopic(ctx, c.controller, rival.ID); err != nil {
+				return err
+			}
+		}
+		err = c.addTopic(ctx, found.Name, found.ID, 1, nil)
+	}
+	if errors.Is(err, kerr.TopicAlreadyExists) || errors.Is(err, kerr.InvalidTopicException) {
+		fmt.Fprintf(c.out, "kept in the bucket, but not recovered, because the name %q is not available: %s\n", found.Name,
+			tier.TopicFolder(c.cluster.ID, metadata.FormatID(found.ID)))
+		return nil
+	}
+	return err
+}
+
+func (c *comeback) addTopic(ctx context.Context, name string, id [16]byte, partitions int, configs map[string]string) error {
+	epochs := make([]int32, min(max(partitions, 1), metadata.MaxPartitionsPerTopic))
+	results, rev := c.controller.AdoptTopics(ctx, []controller.AdoptedTopic{{Name: name, ID: id, Configs: configs, LeaderEpochs: epochs}})
+	_, err := c.controller.WaitRevision(ctx, rev)
+	return cmp.Or(results[0].Err, err)
+}
+
+// rewrite returns the writes that give a topic its partitions, pointers and configuration.
+func (c *comeback) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
+	image, found, epochs, me := c.controller.Image(), c.topics[t.ID], f.epochs[refOf(&t)], []int32{settings.NodeID(c.Values)}
+	count := max(len(t.Partitions), len(epochs))
+	for n, p := range found.Partitions {
+		count, f.nextProducerID = max(count, int(n)+1), max(f.nextProducerID, p.Producer+1)
+	}
+	if saved, ok := c.saved.image.TopicByID(t.ID); ok && len(found.Partitions) > 0 {
+		count = max(count, len(saved.Partitions))
+	} else if c.alone && !ok && c.file == nil {
+		t.Factor = metadata.FactorDefault
+	}
+	if c.alone && t.ReplicationFactor() >= controller.GrownFactor {
+		t.Factor = metadata.FactorDefault // it grows again when brokers join
+	}
+	t.Partitions = slices.Concat(t.Partitions, make([]metadata.PartitionState, count-len(t.Partitions)))
+	gone := 0
+	for i, p := range t.Partitions {
+		n := int32(i)
+		at := c.known(t.ID, n)
+		if in, ok := found.Partitions[n]; ok {
+			at = in.Pointer
+		} else if at.Live() {
+			if at.HasRecords() {
+				gone++
+			}
+			if c.alone && epochs == nil { // no offset is used twice
+				at.Start = at.Next()
+			}
+			at = tier.Pointer{Start: at.Start}
+		}
+		if at != image.Tier(t.ID, n) {
+			_, op := image.SetTier(t.ID, n, at)
+			ops = append(ops, op)
+		}
+		if c.alone || len(p.Replicas) == 0 {
+			p = metadata.PartitionState{Leader: me[0], LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, Replicas: me, ISR: me}
+		}
+		if i < len(epochs) {
+			p.LeaderEpoch = max(p.LeaderEpoch, epochs[i])
+		}
+		p.LeaderEpoch, p.PartitionEpoch = hint.SkipEpoch(max(p.LeaderEpoch, int32(at.Stamp.LeaderEpoch)), c.Now()), p.PartitionEpoch+1
+		ops = append(ops, store.Put(metadata.PartitionKey(t.ID, n), p.Encode()))
+	}
+	if gone > 0 {
+		fmt.Fprintf(c.out, "the records of %d partition(s) of %s are gone from %s: the topic was deleted, or its tier was switched off\n",
+			gone, t.Name, tier.TopicFolder(c.cluster.ID, metadata.FormatID(t.ID)))
+	}
+	if len(found.Partitions) > 0 {
+		ops = append(ops, store.Put(metadata.TopicConfigKey(t.ID), metadata.EncodeConfigs(c.configure(&t))))
+	}
+	return append(ops, store.Put(metadata.TopicKey(t.Name), t.Encode()))
+}
+
+// configure returns the configuration of a topic with objects. Neither an old backup nor the defaults of a new machine shorten its retention.
+func (c *comeback) configure(t *metadata.Topic) map[string]string {
+	image := c.controller.Image()
+	v := c.Values.With(image.BrokerConfigs(fmt.Sprint(settings.NodeID(c.Values))), image.BrokerConfigs(""))
+	saved, inSnapshot := c.saved.image.TopicByID(t.ID)
+	inSnapshot = inSnapshot && v.Topic(saved.Configs).RemoteStorage
+	configs := make(map[string]string)
+	switch maps.Copy(configs, t.Configs); {
+	case v.Topic(configs).RemoteStorage:
+	case inSnapshot:
+		configs = maps.Clone(saved.Configs)
+	default:
+		fmt.Fprintf(c.out, "the tier of %s is newer than its known configuration, so it has no limit on retention until you configure it\n", t.Name)
+		maps.Copy(configs, settings.ClaimedTopic(v, t.Name))
+		configs[config.TopicRemoteStorageEnable.Name()] = "true"
+	}
+	if !inSnapshot {
+		return configs
+	}
+	keep := func(key string, now, then, defaultThen int64) {
+		if _, own := saved.Configs[key]; !own {
+			then = defaultThen
+		}
+		if now >= 0 && (then < 0 || then > now) {
+			configs[key] = strconv.FormatInt(then, 10)
+			fmt.Fprintf(c.out, "the topic %s keeps %s=%d\n", t.Name, key, then)
+		}
+	}
+	now, then := v.Topic(configs), v.Topic(saved.Configs)
+	keep(config.TopicRetentionMs.Name(), now.RetentionMs, then.RetentionMs, c.snapshot.RetentionMs)
+	keep(config.TopicRetentionBytes.Name(), now.RetentionBytes, then.RetentionBytes, c.snapshot.RetentionBytes)
+	return configs
+}
+
+// createLogs is for a cluster from properties, which waits for its brokers. It elects no leader for a partition without any log.
+func (c *comeback) createLogs(logs logDirs) error {
+	for t := range c.controller.Image().Topics() {
+		for n := range t.Partitions {
+			if _, err := c.logOf(logs, t, int32(n)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+type logDirs map[logstore.FoundLog]*logstore.Dir
+
+// logOf opens or creates a log.
+func (c *comeback) logOf(logs logDirs, t *metadata.Topic, n int32) (*logstore.Log, error) {
+	key := logstore.FoundLog{Topic: t.Name, Partition: n, TopicID: t.ID}
+	if logs[key] == nil {
+		logs[key] = c.dirs.All[len(logs)%len(c.dirs.All)]
+		logs[key].Forget(t.Name, n)
+	}
+	return c.openLog(logs[key], key)
+}
