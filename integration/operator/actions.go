@@ -11,6 +11,7 @@ type action struct {
 	usage    string
 	weight   int
 	released bool          // the generator also uses it while a node has the released version, whose faults are known
+	tiered   bool          // only for a history with a tier
 	lasts    time.Duration // the load runs at least this long before the next step
 	// pick chooses the operands and notes the effect, or returns false.
 	pick func(*plan) bool
@@ -126,6 +127,20 @@ func actions() []action {
 		// The disk and the network of the node work again.
 		{usage: "repair NODE", weight: 5, do: each(func(w *world, n *node) error { w.repair(n); return nil }),
 			pick: func(p *plan) bool { return p.one(p.faulty) && p.outOf(&p.faulty) }},
+
+		{usage: "store-fails", weight: 4, tiered: true, lasts: 3 * time.Second, do: func(w *world, _ string, _ []*node) error { return w.setStore(false) },
+			pick: func(p *plan) bool { return !p.storeDown && set(&p.storeDown, true) }},
+		{usage: "store-returns", weight: 10, tiered: true, do: func(w *world, _ string, _ []*node) error { return w.setStore(true) },
+			pick: func(p *plan) bool { return p.storeDown && set(&p.storeDown, false) }},
+		// Records have the time to leave the disks.
+		{usage: "age", weight: 4, tiered: true, lasts: 5 * time.Second, do: func(*world, string, []*node) error { return nil },
+			pick: func(p *plan) bool { return len(p.up()) > 0 && !p.storeDown }},
+		// Another machine with this id comes back from the bucket, and runs until the next check.
+		{usage: "bucket-drill NODE", weight: 2, tiered: true, do: each((*world).drillFromBucket),
+			pick: func(p *plan) bool { return !p.storeDown && p.one(p.members) }},
+		// All nodes lose their disks, and this one takes the bucket over.
+		{usage: "lose-all NODE", weight: 2, tiered: true, do: each((*world).loseAll),
+			pick: func(p *plan) bool { return p.one(p.controllers()) && set(&p.due, true) }},
 	}
 }
 

@@ -40,6 +40,9 @@ func (a *adviser) follow(s status) {
 	var best *command
 	var reason finding
 	for _, f := range s.Problems {
+		if f.Kind == "tier_taken_over" { // only the operator knows that the other cluster is gone
+			f.Commands = append(f.Commands, command{Action: "run_stopped", Node: a.members()[0].id, Args: []string{"recover", "--take-over"}})
+		}
 		for _, n := range a.members() { // only the operator knows this address
 			if strings.Contains(f.Remedy, fmt.Sprintf("controllers add %d,", n.id)) {
 				f.Commands = append(f.Commands, command{Action: "run", Args: []string{"cluster", "controllers", "add", fmt.Sprint(n.id), a.address(n, controllerPort)}})
@@ -160,6 +163,7 @@ func (a *adviser) revive(nodes ...*node) {
 func (a *adviser) carryOut(f finding, c command) {
 	a.logf("following %v", c)
 	a.Advice, a.receipts = append(a.Advice, f.Kind+": "+c.verb()), nil
+	a.withUploads(holdings{})
 	var err error
 	switch n := a.member(c.Node); c.Action {
 	case "run":
@@ -176,7 +180,7 @@ func (a *adviser) carryOut(f finding, c command) {
 			a.halt()
 		}
 		a.stopAll(n)
-		_, err = a.runOn(n, c.Args...)
+		_, err = a.runOn(n, a.asOwner(n, c.Args...)...)
 		switch {
 		case err != nil || !c.StopAll:
 			_ = a.start(n)
@@ -191,6 +195,6 @@ func (a *adviser) carryOut(f finding, c command) {
 	// Giving up a machine excuses nothing further: its records were excused with its disk.
 	if c.LosesRecords && err == nil {
 		a.load.accept(filter(f.Subjects, c.names))
-		a.lostLast = true
+		a.lostLast, a.wentBack = true, true
 	}
 }

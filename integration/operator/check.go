@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -24,6 +25,9 @@ func (w *world) check() {
 	try := func() error {
 		s := w.status()
 		w.retire(s)
+		if slices.ContainsFunc(slices.Concat(s.Problems, s.Notes), func(f finding) bool { return f.Kind == "tier_failing" }) && w.repairStore() {
+			w.Advice = append(w.Advice, "tier_failing: repair")
+		}
 		if !s.Well {
 			lies = nil
 			_ = w.round(shortRound)
@@ -45,7 +49,7 @@ func (w *world) check() {
 			return err
 		}
 		lies = nil
-		if absent := filter(w.members(), func(n *node) bool { return !n.ready() || !s.lists(n.id) }); w.repair(w.nodes...) || len(absent) > 0 {
+		if absent := filter(w.members(), func(n *node) bool { return !n.ready() || !s.lists(n.id) }); w.repair(w.nodes...) || w.repairStore() || len(absent) > 0 {
 			advice.revive(absent...)
 			return fmt.Errorf("law (d): the status is well, but without %v", absent)
 		}
@@ -53,6 +57,9 @@ func (w *world) check() {
 			return fmt.Errorf("law (d): the cluster does not finish: %v", s)
 		}
 		w.audit(s, r)
+		if !w.tiering {
+			return w.switchOn()
+		}
 		return nil
 	}
 	// Each new remedy gets the whole limit.
@@ -108,8 +115,16 @@ func (w *world) audit(s status, r *reading) {
 	for _, n := range w.members() {
 		told, n.replaced = told+n.output(), false
 	}
+	disks := w.holdings(w.members()...)
+	w.audited, w.Remote = r, len(filter(w.load.selected(func(r write) bool { return w.tiers(r.to.Topic) }), func(number int) bool {
+		_, served := r.served[number]
+		return served && len(disks[number]) == 0
+	}))
 	var err error
-	w.Fates, err = w.load.audit(r.served, w.holdings(w.members()...), func(folder string) bool {
+	w.Fates, err = w.load.audit(r.served, w.withUploads(disks), func(folder string) bool {
+		if id := remoteLog(folder).topicID(); strings.HasPrefix(folder, bucketFolder) {
+			return !slices.Contains(r.topicIDs, id) && strings.Contains(s.text, id)
+		}
 		if above := filepath.Base(filepath.Dir(folder)); strings.HasPrefix(above, "before-join-") {
 			return strings.Contains(told, above)
 		}

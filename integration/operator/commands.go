@@ -55,11 +55,18 @@ func (w *world) query(args ...string) (out string, err error) {
 	for _, n := range nodes { // the load demands that the file of each node works
 		const loginFailed = 6
 		out, err = w.run("", w.Binary, args, append(flags, "--command-config", n.path(login)))
-		if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != loginFailed {
+		if exitCode(err) != loginFailed {
 			break
 		}
 	}
 	return out, err
+}
+
+func exitCode(err error) int {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		return exit.ExitCode()
+	}
+	return 0
 }
 
 func (w *world) ask(args ...string) error {
@@ -68,7 +75,11 @@ func (w *world) ask(args ...string) error {
 }
 
 func (w *world) create(topic string, nodes []*node) error {
-	if err := w.ask("topic", "create", fmt.Sprintf("%s:2:%d", topic, len(nodes))); err != nil || len(nodes) == len(w.members()) {
+	spec := fmt.Sprintf("%s:2:%d", topic, len(nodes))
+	if w.tiers(topic) {
+		spec += "," + tierConfig
+	}
+	if err := w.ask("topic", "create", spec); err != nil || len(nodes) == len(w.members()) {
 		return err
 	}
 	return w.move(topic, nodes)

@@ -48,12 +48,12 @@ func (n *node) files() string {
 func (w *world) replaceDisk(n *node, with string) error {
 	err := w.kill(n)
 	had := w.holdings(n)
-	n.replaced = true
+	n.replaced, w.wentBack = true, true
 	w.must(os.RemoveAll(n.path()))
 	if with != "" {
 		w.must(copyFolder(with, n.path()))
 	}
-	left := w.holdings(filter(w.nodes, func(n *node) bool { return !n.gone })...)
+	left := w.withUploads(w.holdings(filter(w.nodes, func(n *node) bool { return !n.gone })...))
 	w.load.destroyed(had, left)
 	for number := range had {
 		w.lostLast = w.lostLast || !(n.forced && n.outside) && len(left[number]) == 0
@@ -152,6 +152,9 @@ func (w *world) restartClones() {
 // endOutsiders discards the clones, and stops a reinstalled node, so that it can join.
 func (w *world) endOutsiders() {
 	for _, n := range filter(w.nodes, func(n *node) bool { return n.outside && !n.gone }) {
+		if n.fromBucket && n.running() && !w.storeDown { // the owner has replaced the manifests meanwhile
+			w.readDrill(n)
+		}
 		if n.original != nil {
 			w.must(w.lose(n))
 		} else {

@@ -6,6 +6,8 @@
 //   - (b) Two halves of a cluster that can reach each other never both acknowledge writes, unless the operator has forced that.
 //   - (c) If the status is well, every partition takes a write and serves its records.
 //   - (d) If it is not well, following its advice makes it well.
+//   - (e) The records of a tiered topic move to the bucket, where no loss of disks and no election excuses them. A drill serves them too.
+//     In the end the bucket has no orphan.
 //
 // It must not know the inside of a broker. It has what an operator has: the commands, the output of the nodes, clients, and the files.
 //

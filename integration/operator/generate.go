@@ -19,15 +19,15 @@ type plan struct {
 	members, down, old, copied, faulty []int
 	harmed                             int // the node whose disk was destroyed or cloned since the last check, or 0
 	topics                             []string
-	backup                             bool
+	backup, storeDown                  bool
 	due                                bool // the next step is a check
 }
 
 // Generate returns the history of a seed. Between two checks it destroys, clones or drains only one node, except in recover-quorum. While a node
 // has the released version, it uses only everyday actions.
-func Generate(seed uint64) Script {
+func Generate(seed uint64, tiered bool) Script {
 	r := rand.New(rand.NewPCG(seed, 0))
-	setup := Setup{Nodes: []int{1, 2, 3, 3, 3, 4, 4, 5}[r.IntN(8)], Released: r.IntN(6) == 0}
+	setup := Setup{Nodes: []int{1, 2, 3, 3, 3, 4, 4, 5}[r.IntN(8)], Released: r.IntN(6) == 0, Tiered: tiered}
 	setup.Static = setup.Nodes >= staticVoters && r.IntN(3) == 0
 	setup.Secure = !setup.Static && r.IntN(4) == 0
 	p := &plan{Setup: setup, random: r, topics: []string{"pairs"}}
@@ -40,7 +40,7 @@ func Generate(seed uint64) Script {
 	// Each history prefers some actions, so that these meet each other more often than an even choice lets them.
 	var urn []*action
 	for _, a := range actions() {
-		if a.name() == "go-back" && !setup.Released {
+		if a.name() == "go-back" && !setup.Released || a.tiered && !tiered {
 			continue
 		}
 		urn = append(urn, slices.Repeat([]*action{&a}, a.weight*[]int{1, 1, 4}[r.IntN(3)])...)
@@ -55,7 +55,7 @@ func Generate(seed uint64) Script {
 		s.Steps = append(s.Steps, p.step)
 		if left--; p.due || left == 0 || r.IntN(7) == 0 {
 			s.Steps = append(s.Steps, Step{Action: "check"})
-			p.down, p.faulty, p.harmed, p.due = nil, nil, 0, false
+			p.down, p.faulty, p.harmed, p.due, p.storeDown = nil, nil, 0, false, false
 		}
 	}
 	return s

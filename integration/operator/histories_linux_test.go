@@ -24,6 +24,7 @@ var (
 	without  = flag.String("without", "", "leave out these actions, with commas")
 	binary   = flag.String("binary", "", "test this program instead of a new build")
 	released = flag.String("released", "", "the released program; by default it is built from the history of the repository")
+	tiered   = flag.Bool("tiered", false, "give all histories a tier, instead of each fourth")
 	keep     = flag.Bool("keep", false, "also keep the logs of histories that pass")
 )
 
@@ -74,7 +75,9 @@ func TestFindsReleasedFaults(t *testing.T) {
 	}
 }
 
-func generated(seed uint64) history { return history{fmt.Sprint("seed-", seed), Generate(seed)} }
+func generated(seed uint64) history {
+	return history{fmt.Sprint("seed-", seed), Generate(seed, *tiered || seed%4 == 0)}
+}
 
 func saved(t *testing.T, pattern string) (all []history) {
 	paths, _ := filepath.Glob(pattern)
@@ -144,6 +147,7 @@ func (o outcome) count(counts map[string]int) {
 		}
 	}
 	counts["records served"] += o.Fates.Served
+	counts["records served that only the bucket has"] += o.Remote
 	counts["records kept and named"] += o.Fates.Kept
 	counts["records deleted or compacted"] += o.Fates.Removed
 	counts["records destroyed or given up by the operator"] += o.Fates.Excused

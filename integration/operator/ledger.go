@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"blumfeld/integration/txncheck"
 )
@@ -19,9 +20,11 @@ type write struct {
 	key     string   // only in a compacted topic
 	step    int
 
-	acked   bool
-	offset  int64 // of a record, or the id of a schema; -1 for a committed offset
-	excused bool  // the operator has destroyed its last copy, or has accepted its loss
+	acked    bool
+	offset   int64     // of a record, or the id of a schema; -1 for a committed offset
+	excused  bool      // the operator has destroyed its last copy, or has accepted its loss
+	uploaded bool      // then nothing excuses it
+	at       time.Time // of the acknowledgement
 }
 
 func value(number int) string { return fmt.Sprintf("rec_%d_", number) }
@@ -54,10 +57,41 @@ func (l *ledger) add(w write) int {
 	return len(l.writes) - 1
 }
 
-func (l *ledger) ack(number int, offset int64) {
+func (l *ledger) ack(number int, offset int64, at time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.writes[number].acked, l.writes[number].offset = true, offset
+	l.writes[number].acked, l.writes[number].offset, l.writes[number].at = true, offset, at
+}
+
+func (l *ledger) upload(number int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.writes[number].uploaded = true
+}
+
+// selected returns the numbers of some acknowledged writes.
+func (l *ledger) selected(keep func(write) bool) (numbers []int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for number, w := range l.writes {
+		if w.acked && keep(w) {
+			numbers = append(numbers, number)
+		}
+	}
+	return numbers
+}
+
+// allServed demands some records at their offsets, unless their topic is deleted.
+func (l *ledger) allServed(numbers []int, served map[int]int64) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, number := range numbers {
+		w := l.writes[number]
+		if offset, ok := served[number]; (!ok || offset != w.offset) && !slices.Contains(l.deleted, w.topicID) {
+			return fmt.Errorf("%s of step %d is not at offset %d of %v", value(number), w.step, w.offset, w.to)
+		}
+	}
+	return nil
 }
 
 // destroyed excuses what a destroyed disk had and no disk has now. So it never excuses what the cluster had lost before.
@@ -117,7 +151,7 @@ func (l *ledger) audit(served map[int]int64, disks holdings, named func(folder s
 			fates.Served++
 		case slices.Contains(l.deleted, w.topicID) || w.key != "" && replaced(number):
 			fates.Removed++
-		case w.excused:
+		case w.excused && !w.uploaded:
 			fates.Excused++
 		case slices.ContainsFunc(disks[number], named):
 			fates.Kept++

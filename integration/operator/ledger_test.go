@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"blumfeld/integration/txncheck"
 )
@@ -29,18 +30,20 @@ func TestAudit(t *testing.T) {
 		"lost before the disk": {event: func(l *ledger) { l.destroyed(holdings{1: {"red-0"}}, nil) }, want: "on no disk"},
 		"accepted":             {event: func(l *ledger) { l.accept([]string{"red-0"}) }, want: "{1 0 0 1} <nil>"},
 		"accepted elsewhere":   {event: func(l *ledger) { l.accept([]string{"red-1"}) }, want: "on no disk"},
+		"uploaded, no disk":    {event: func(l *ledger) { l.upload(0); l.destroyed(onDisk, nil) }, want: "on no disk"},
+		"uploaded, accepted":   {event: func(l *ledger) { l.upload(0); l.accept([]string{"red-0"}) }, want: "on no disk"},
 		"compacted":            {key: "k", want: "{1 0 1 0} <nil>"},
 		"newest value lost":    {key: "k", served: map[int]int64{0: 0}, want: "on no disk"},
 		"deleted":              {event: func(l *ledger) { l.delete("red") }, want: "{1 0 1 0} <nil>"},
 		"created again": {want: "from rec_3_", event: func(l *ledger) {
 			l.delete("red")
-			l.ack(l.add(write{to: red, topicID: [16]byte{2}}), 0)
+			l.ack(l.add(write{to: red, topicID: [16]byte{2}}), 0, time.Time{})
 		}},
 	} {
 		var l ledger
 		w := write{to: red, topicID: [16]byte{1}, key: c.key}
-		l.ack(l.add(w), 0)
-		l.ack(l.add(w), 1)
+		l.ack(l.add(w), 0, time.Time{})
+		l.ack(l.add(w), 1, time.Time{})
 		l.add(w)
 		if c.event != nil {
 			c.event(&l)

@@ -33,6 +33,7 @@ type load struct {
 	ledger
 	clients
 	step, rounds int
+	ignored      [][16]byte // the topics that read leaves out
 
 	txns       []txncheck.Txn
 	inTxn      map[int]txncheck.Record // by the number of the write
@@ -149,7 +150,7 @@ func (l *load) produce(ctx context.Context, name string, node *kgo.Broker) (know
 				case p.ErrorCode != 0:
 					err = fmt.Errorf("%v: %w", r.to, kerr.ErrorForCode(p.ErrorCode))
 				default:
-					l.ack(number, p.BaseOffset)
+					l.ack(number, p.BaseOffset, time.Now())
 					r.offset = p.BaseOffset
 					got = append(got, r)
 				}
@@ -178,7 +179,7 @@ func (l *load) transact(ctx context.Context, cl *kgo.Client) error {
 		return err
 	}
 	for _, r := range records {
-		l.ack(numbersIn(r.Value)[0], r.Offset)
+		l.ack(numbersIn(r.Value)[0], r.Offset, time.Now())
 	}
 	if id%3 == 2 {
 		return cl.EndTransaction(ctx, kgo.TryAbort)
@@ -221,7 +222,7 @@ func (l *load) commit(ctx context.Context, cl *kgo.Client) error {
 		err = kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 	}
 	if err == nil {
-		l.ack(number, -1)
+		l.ack(number, -1, time.Now())
 		l.member = member
 	}
 	return err
@@ -235,7 +236,7 @@ func (l *load) register(ctx context.Context, at target) error {
 		number := l.add(write{to: txncheck.TP{Topic: schemas}, step: l.step})
 		id, err := cl.RegisterSchema(ctx, fmt.Sprint("subject", number), sr.Schema{Schema: `{"type":"fixed","size":1,"name":"` + value(number) + `"}`}, -1, -1)
 		if err == nil {
-			l.ack(number, int64(id))
+			l.ack(number, int64(id), time.Now())
 			l.registered = l.step + 1
 		}
 		return err

@@ -35,6 +35,9 @@ type node struct {
 	replaced    bool // its disk, since the last check
 	draining    bool
 	gone        bool // for good
+
+	fromBucket bool  // a drill that has begun with an empty disk
+	owes       []int // the writes that it must serve
 }
 
 func (n *node) String() string {
@@ -112,9 +115,13 @@ func (w *world) members() []*node {
 	return filter(w.nodes, func(n *node) bool { return !n.gone && !n.outside })
 }
 
+func (w *world) target(n *node) target {
+	return target{w.options(n), n.String(), w.secure, n.outside, n.forced}
+}
+
 func (w *world) targets() (all []target) {
 	for _, n := range filter(w.nodes, (*node).running) {
-		all = append(all, target{w.options(n), n.String(), w.secure, n.outside, n.forced})
+		all = append(all, w.target(n))
 	}
 	return all
 }
@@ -140,7 +147,7 @@ func (w *world) options(n *node) process.Options {
 		"replica.lag.time.max.ms=6000", "blumfeld.repair.after.ms=20000", "group.initial.rebalance.delay.ms=0",
 		"log.flush.offset.checkpoint.interval.ms=1000", "log.cleaner.backoff.ms=3000", "log.cleaner.dedupe.buffer.size=2097152",
 	}
-	if w.script.Setup.Static {
+	if w.script.Setup.Static && !n.fromBucket {
 		var voters []string
 		for _, v := range w.nodes[:staticVoters] {
 			if v == n.original {
@@ -155,6 +162,7 @@ func (w *world) options(n *node) process.Options {
 		properties = append(properties, role, "controller.quorum.voters="+strings.Join(voters, ","), "default.replication.factor=3", "min.insync.replicas=2")
 	}
 	o.Args = append(process.Overrides(properties...), "--node-id", fmt.Sprint(n.id), "--log-level", "info")
+	o.Args = append(o.Args, w.tierFlags(n)...)
 	if w.secure {
 		o.Args = append(o.Args, "--secure")
 	}

@@ -2,7 +2,9 @@ package operator
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,8 +16,9 @@ import (
 
 // reading is all that a cluster serves.
 type reading struct {
-	served map[int]int64 // see audit
-	txns   txncheck.History
+	served   map[int]int64 // see audit
+	txns     txncheck.History
+	topicIDs []string
 }
 
 // read reads all partitions and schemas. It fails while a transaction is open.
@@ -30,7 +33,10 @@ func (l *load) read(ctx context.Context, targets []target) (*reading, error) {
 		if err != nil {
 			return err
 		}
-		for _, t := range filter(meta.Topics, func(t kmsg.MetadataResponseTopic) bool { return *t.Topic != schemas }) {
+		for _, t := range filter(meta.Topics, func(t kmsg.MetadataResponseTopic) bool {
+			return *t.Topic != schemas && !slices.Contains(l.ignored, t.TopicID)
+		}) {
+			r.topicIDs = append(r.topicIDs, base64.RawURLEncoding.EncodeToString(t.TopicID[:]))
 			for _, p := range t.Partitions {
 				tp := txncheck.TP{Topic: *t.Topic, Partition: p.Partition}
 				if err := l.readPartition(ctx, r, cl.Broker(int(p.Leader)), tp, t.TopicID); err != nil {

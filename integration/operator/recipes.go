@@ -15,7 +15,9 @@ import (
 func (w *world) update(n *node) error {
 	w.stopAll(n)
 	n.binary = w.Binary
-	return w.start(n)
+	err := w.start(n)
+	_ = w.retry(startTime, w.switchOn) // the format must rise first; the next check tries again
+	return err
 }
 
 func (w *world) goBack(n *node) error {
@@ -73,7 +75,7 @@ func (w *world) halt() {
 	w.endOutsiders()
 	w.repair(w.nodes...)
 	w.stopAll(w.members()...)
-	w.lostMetadata = true
+	w.lostMetadata, w.wentBack = true, true
 }
 
 // rebuild destroys the metadata of all nodes, and runs restore or recover on one.
@@ -85,7 +87,7 @@ func (w *world) rebuild(first *node, command ...string) error {
 	for _, n := range w.members() {
 		w.must(os.RemoveAll(n.path(metadataFolder)))
 	}
-	if _, err := w.runOn(first, command...); err != nil {
+	if _, err := w.runOn(first, w.asOwner(first, command...)...); err != nil {
 		w.fail(fmt.Errorf("law (d): the metadata is lost, and %s fails: %w", command[0], err))
 	}
 	w.gather(first)

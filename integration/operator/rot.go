@@ -14,12 +14,14 @@ import (
 
 	"blumfeld/integration/txncheck"
 	"blumfeld/integration/wait"
+	"blumfeld/protocol/batch"
 )
 
 // rot damages the logs of a topic on a node, where another replica is in sync. So it destroys no record. It reads them there until they are
 // repaired: damage that nobody has met could later be in the last copy.
 func (w *world) rot(topic string, nodes []*node) error {
 	n := nodes[0]
+	w.repairStore() // the damaged batch can leave the disk before it is read
 	if s := w.status(); !s.Well || len(s.unfinished()) > 0 || !n.ready() {
 		return errors.New("the other replicas may not be complete")
 	}
@@ -35,14 +37,18 @@ func (w *world) rot(topic string, nodes []*node) error {
 		return err
 	}
 	w.stopAll(n)
-	damaged := filter(meta.Topics[0].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
-		return len(p.ISR) > 1 && slices.Contains(p.ISR, int32(n.id)) && w.flipChecksum(n.path(fmt.Sprintf("%s-%d", topic, p.Partition)))
-	})
+	damaged := make(map[txncheck.TP]int64)
+	for _, p := range meta.Topics[0].Partitions {
+		if tp := (txncheck.TP{Topic: topic, Partition: p.Partition}); len(p.ISR) > 1 && slices.Contains(p.ISR, int32(n.id)) {
+			if offset, ok := w.flipChecksum(n.path(tp.String())); ok {
+				damaged[tp] = offset
+			}
+		}
+	}
 	w.must(w.retry(wait.Limit, func() error { return errors.Join(w.start(n), w.await(n)) }))
-	for _, p := range damaged {
-		tp := txncheck.TP{Topic: topic, Partition: p.Partition}
+	for tp, offset := range damaged {
 		w.must(w.retry(mendTime, func() error {
-			if err := readFirst(w.ctx, cl.Broker(n.id), meta.Topics[0].TopicID, tp); err != nil && n.has(tp.String()) { // the balancer can move the replica
+			if err := readBatch(w.ctx, cl.Broker(n.id), meta.Topics[0].TopicID, tp, offset); err != nil && n.has(tp.String()) { // the balancer can move the replica
 				return fmt.Errorf("%v does not repair %v: %w", n, tp, err)
 			}
 			return nil
@@ -52,7 +58,7 @@ func (w *world) rot(topic string, nodes []*node) error {
 }
 
 // flipChecksum damages the first batch of a log, if it has one.
-func (w *world) flipChecksum(folder string) bool {
+func (w *world) flipChecksum(folder string) (offset int64, ok bool) {
 	const checksumAt = 17
 	segments, _ := filepath.Glob(filepath.Join(folder, "*.log"))
 	for _, segment := range segments {
@@ -60,16 +66,16 @@ func (w *world) flipChecksum(folder string) bool {
 			w.logf("a bit flips in %s", segment)
 			data[checksumAt] ^= 1
 			w.must(os.WriteFile(segment, data, 0o600))
-			return true
+			return batch.Batch(data).BaseOffset(), true
 		}
 	}
-	return false
+	return 0, false
 }
 
-// readFirst reads the first batch of a leader or a follower.
-func readFirst(ctx context.Context, b *kgo.Broker, id [16]byte, tp txncheck.TP) error {
+// readBatch reads one batch of a leader or a follower.
+func readBatch(ctx context.Context, b *kgo.Broker, id [16]byte, tp txncheck.TP, offset int64) error {
 	req, from := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	from.Partition, from.PartitionMaxBytes = tp.Partition, 1
+	from.Partition, from.FetchOffset, from.PartitionMaxBytes = tp.Partition, offset, 1
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: tp.Topic, TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{from}}}
 	resp, err := req.RequestWith(ctx, b)
 	if err != nil {

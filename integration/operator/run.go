@@ -40,6 +40,7 @@ type Result struct {
 	Done, Refused []string // actions
 	Advice        []string // what the operator was told, and did
 	Fates         Fates    // at the last check
+	Remote        int      // so many of the served records were on no disk
 }
 
 // A history goes on after these times, whatever has happened. So they shape it, but fail nothing.
@@ -66,6 +67,11 @@ type world struct {
 	moved  bool   // a node has got a new address, so each start names all others
 	backup string // the newest file
 
+	tiering   bool // some topics are switched to the tier
+	storeDown bool
+	wentBack  bool     // records or metadata may have been destroyed at some time
+	audited   *reading // nil if a step has followed
+
 	load     load
 	receipts []receipt // since the operator last changed something
 	// Since the last audit, the last copy of a record or the newest metadata may have been destroyed.
@@ -81,8 +87,11 @@ func Run(ctx context.Context, script Script, site Site, o Options, journal io.Wr
 	defer w.fail(nil)
 	w.setUp()
 	for i := 0; i < len(script.Steps) && w.ctx.Err() == nil; i++ {
-		w.load.step = i + 1
+		w.load.step, w.audited = i+1, nil
 		w.take(script.Steps[i])
+	}
+	if w.tiering && w.audited != nil && w.ctx.Err() == nil {
+		w.settle()
 	}
 	w.tearDown()
 	if err := context.Cause(w.ctx); err != nil {
@@ -95,6 +104,9 @@ func Run(ctx context.Context, script Script, site Site, o Options, journal io.Wr
 func (w *world) setUp() {
 	setup := w.script.Setup
 	w.logf("== setup %v", setup)
+	if setup.Tiered {
+		w.must(w.setStore(true))
+	}
 	for id := range setup.Nodes {
 		if n := w.node(id + 1); setup.Released {
 			n.binary = w.Released
@@ -118,6 +130,7 @@ func (w *world) setUp() {
 		return w.ask("topic", "create", "--if-not-exists", automatic, transacted+":2", fmt.Sprintf("pairs:%d:%d,flush.messages=1", setup.Nodes, min(setup.Nodes, 2)),
 			compacted+",cleanup.policy=compact,segment.ms=3000,min.cleanable.dirty.ratio=0.01")
 	}))
+	w.must(w.retry(wait.Limit, w.switchOn))
 	w.must(w.retry(wait.Limit, func() error { return w.round(longRound) }))
 }
 
@@ -183,6 +196,9 @@ func (w *world) tearDown() {
 	for _, n := range w.nodes {
 		w.must(w.kill(n))
 		w.must(os.WriteFile(filepath.Join(w.Logs, filepath.Base(n.disk)+".log"), []byte(n.output()+"== files\n"+n.files()), 0o644))
+	}
+	if w.script.Setup.Tiered {
+		w.must(os.WriteFile(filepath.Join(w.Logs, bucketFolder), []byte(w.listBucket()), 0o644))
 	}
 }
 

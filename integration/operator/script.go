@@ -21,6 +21,7 @@ type Setup struct {
 	Static   bool // from properties, with the nodes 1 to 3 as controllers; otherwise node 1 begins alone
 	Secure   bool
 	Released bool // the nodes begin with the released version
+	Tiered   bool // the nodes share a bucket, and some topics use it
 }
 
 const staticVoters = 3
@@ -44,6 +45,9 @@ func (s Setup) String() string {
 	}
 	if s.Released {
 		text += " released"
+	}
+	if s.Tiered {
+		text += " tiered"
 	}
 	return text
 }
@@ -77,6 +81,9 @@ func Parse(text string) (s Script, err error) {
 		default:
 			var step Step
 			step, err = parseStep(words)
+			if a, _ := actionOf(step.Action); a.tiered && !s.Setup.Tiered {
+				err = errors.New("the setup is not tiered")
+			}
 			s.Steps = append(s.Steps, step)
 		}
 		if err != nil {
@@ -90,12 +97,12 @@ func Parse(text string) (s Script, err error) {
 }
 
 func parseSetup(words []string) (Setup, error) {
-	const form = `setup ((single 1|joined [2-5])( secure)?|properties [3-5])( released)?`
+	const form = `setup ((single 1|joined [2-5])( secure)?|properties [3-5])( released)?( tiered)?`
 	if !regexp.MustCompile("^" + form + "$").MatchString(strings.Join(words, " ")) {
 		return Setup{}, errors.New("want " + form)
 	}
 	nodes, err := strconv.Atoi(words[2])
-	return Setup{nodes, words[1] == "properties", slices.Contains(words, "secure"), slices.Contains(words, "released")}, err
+	return Setup{nodes, words[1] == "properties", slices.Contains(words, "secure"), slices.Contains(words, "released"), slices.Contains(words, "tiered")}, err
 }
 
 func parseStep(words []string) (Step, error) {

@@ -8,9 +8,10 @@ import (
 
 func TestGeneratedScripts(t *testing.T) {
 	used, setups := map[string]int{}, map[Setup]bool{}
-	for seed := range uint64(1000) {
-		s := Generate(seed)
-		if again, err := Parse(Generate(seed).String()); err != nil || !reflect.DeepEqual(again, s) {
+	for i := range uint64(2000) {
+		seed, tiered := i/2, i%2 == 1
+		s := Generate(seed, tiered)
+		if again, err := Parse(Generate(seed, tiered).String()); err != nil || !reflect.DeepEqual(again, s) {
 			t.Fatalf("seed %d:\n%vis replayed as\n%v%v", seed, s, again, err)
 		}
 		if len(s.Without("check").Steps) < 12 || s.Steps[len(s.Steps)-1].Action != "check" {
@@ -22,12 +23,12 @@ func TestGeneratedScripts(t *testing.T) {
 		}
 	}
 	for _, a := range actions() {
-		if used[a.name()] < 30 {
-			t.Errorf("1000 histories have %s only %d times", a.name(), used[a.name()])
+		if used[a.name()] < 60 {
+			t.Errorf("2000 histories have %s only %d times", a.name(), used[a.name()])
 		}
 	}
-	if len(setups) != 26 {
-		t.Errorf("%d setups, want 26: %v", len(setups), setups)
+	if len(setups) != 52 {
+		t.Errorf("%d setups, want 52: %v", len(setups), setups)
 	}
 }
 
@@ -42,6 +43,7 @@ func TestParse(t *testing.T) {
 		"stop 1":                     "line 1: want setup",
 		"setup properties 3 secure":  "line 1: want setup",
 		"setup joined 3\n\nfly 1":    `line 3: unknown action "fly"`,
+		"setup joined 3\nlose-all 1": "line 2: the setup is not tiered",
 		"setup joined 3\nstop":       "want stop NODE...",
 		"setup joined 3\nhang 0":     "want hang NODE",
 		"setup joined 3\ncut-to 1":   "want cut-to NODE NODE...",
