@@ -2,6 +2,7 @@ package reader
 
 import (
 	"container/list"
+	"sync"
 	"time"
 
 	"blumfeld/broker/replica"
@@ -12,7 +13,7 @@ const (
 	// Downloads at a time. Indexes have their own, so that they never wait behind records.
 	chunkDownloads, indexDownloads = 96, 32
 	// maxAhead is the largest number of chunks that are downloaded ahead of one reader.
-	maxAhead = 48
+	maxAhead = 80
 	// A chunk keeps its place for unreadFor until its first read, and then for begunFor. If readers need more than the cache has, they take
 	// turns. Otherwise each would push out the chunk of another before it is used.
 	unreadFor, begunFor = 5 * time.Second, time.Second
@@ -32,6 +33,7 @@ type cache struct {
 	manifests       map[tier.Folder]*item // the one that has arrived last
 	chunks, indexes lane                  // indexes are manifests, pages and lists of aborted transactions
 	spent           shelf                 // chunks that were read to their end or abandoned
+	buffers         sync.Pool             // of *buffer
 	admitted        []*item               // for the next call of `due`
 }
 
@@ -55,6 +57,7 @@ type item struct {
 	done  bool
 	value any
 	err   error
+	users int // the reads and responses that have the bytes of a chunk
 
 	waiting *replica.Partition
 	used    time.Time
@@ -83,9 +86,18 @@ func (c *cache) unspent() int64 { return c.chunks.loading.bytes + c.chunks.kept.
 
 func (c *cache) remove(it *item) {
 	it.moveTo(nil)
+	c.recycle(it)
 	delete(c.items, it.key)
 	if c.manifests[it.folder] == it {
 		delete(c.manifests, it.folder)
+	}
+}
+
+// recycle gives the buffer of a chunk to later downloads, when neither the cache nor a reader has it.
+func (c *cache) recycle(it *item) {
+	if p, _ := it.value.([]byte); it.shelf == nil && it.users == 0 && cap(p) == len(buffer{}) {
+		it.value = nil
+		c.buffers.Put((*buffer)(p[:cap(p)]))
 	}
 }
 
@@ -104,7 +116,7 @@ func (c *cache) want(o object, ahead bool, now time.Time) *item {
 		}
 		c.remove(it)
 	}
-	it := &item{object: o, size: max(o.chunk.Bytes, leastBytes), used: now}
+	it := &item{object: o, size: max(o.capacity(), leastBytes), used: now}
 	switch {
 	case !o.isChunk():
 		if it.moveTo(&c.indexes.queued); o.kind != tier.KindManifest {
@@ -124,12 +136,12 @@ func (c *cache) want(o object, ahead bool, now time.Time) *item {
 
 // hasSpare reports whether a chunk can be read ahead, and still leave room for those that readers wait for.
 func (c *cache) hasSpare(size int64, now time.Time) bool {
-	for kept := &c.chunks.kept; c.unspent()+size > (c.limit-c.indexes.kept.bytes)/2; kept.first().moveTo(&c.spent) {
+	for kept := &c.chunks.kept; c.unspent()+size > (c.limit-c.indexes.kept.bytes)*2/3; kept.first().moveTo(&c.spent) {
 		if kept.Len() == 0 || now.Sub(kept.first().used) < unreadFor {
 			return false
 		}
 	}
-	return c.chunks.queued.Len() == 0 && c.chunks.loading.Len() < chunkDownloads*2/3
+	return c.chunks.queued.Len() == 0 && c.chunks.loading.Len() < maxAhead
 }
 
 // admit lets the download of a chunk begin, if it may. A chunk that is larger than the cache has it alone.
@@ -143,16 +155,17 @@ func (c *cache) admit(it *item, now time.Time) bool {
 }
 
 func (c *cache) makeRoom(size int64, now time.Time) bool {
-	for c.bytes()+size > c.limit && c.spent.Len() > 0 {
-		c.remove(c.spent.first())
-	}
-	for e := c.chunks.kept.Front(); e != nil && c.bytes()+size > c.limit; {
+	most := c.limit*7/8 - c.indexes.kept.bytes - size // the size of an index is known only when it has arrived
+	for e := c.chunks.kept.Front(); e != nil && c.unspent() > most; {
 		it := e.Value.(*item)
 		if e = e.Next(); !now.Before(it.until) {
 			c.remove(it)
 		}
 	}
-	return c.bytes()+size <= c.limit
+	for c.bytes()+size > c.limit && c.spent.Len() > 0 {
+		c.remove(c.spent.first())
+	}
+	return c.unspent() <= most
 }
 
 // due returns the downloads that begin now.
@@ -185,7 +198,7 @@ func (c *cache) arrived(it *item, value any, size int64, err error, now time.Tim
 	}
 	const oneReader = 5 // a manifest, and a page and a list both here and ahead
 	kept := &c.indexes.kept
-	for it.moveTo(kept); kept.bytes > c.limit/2 && kept.Len() > oneReader; {
+	for it.moveTo(kept); kept.bytes > min(c.limit/2, c.limit-c.unspent()) && kept.Len() > oneReader; {
 		c.remove(kept.first())
 	}
 	c.makeRoom(0, now)

@@ -1,6 +1,8 @@
 package reader
 
 import (
+	"sync"
+
 	"blumfeld/broker/replica"
 	"blumfeld/internal/tier"
 	"blumfeld/logstore"
@@ -32,7 +34,13 @@ func (v *view) fetch(p piece, f *replica.FetchParams) (s replica.Slice, err erro
 	it, value, err := v.get(p.object)
 	if err != nil {
 		return s, err
-	} else if pending != nil {
+	}
+	defer func() {
+		if s.Len() == 0 {
+			v.r.release(it)
+		}
+	}()
+	if pending != nil {
 		return s, pending
 	}
 	data := value.([]byte)
@@ -53,10 +61,9 @@ func (v *view) fetch(p piece, f *replica.FetchParams) (s replica.Slice, err erro
 	if n == 0 {
 		return s, nil
 	}
-	lent, size := &v.r.lent, p.chunk.Bytes
-	lent.Add(size)
+	r := v.r
 	s = logstore.SliceOf(data[:n:n], end)
-	s.OnRelease(func() { lent.Add(-size) })
+	s.OnRelease(sync.OnceFunc(func() { r.release(it) }))
 	for _, t := range aborted {
 		if t.Last >= f.Offset && t.First < end {
 			s.Aborted = append(s.Aborted, logstore.AbortedTxn{ProducerID: t.Producer, FirstOffset: t.First})

@@ -52,25 +52,33 @@ func (v *view) scan(skip func(base, end, maxTime int64) bool, visit func(logstor
 		if err != nil {
 			return err
 		}
-		it, value, err := v.get(p.object)
-		if err != nil {
+		if more, err := v.scanChunk(p, skip, visit); !more {
 			return err
-		}
-		v.noteRead(it, true)
-		for data := value.([]byte); len(data) > 0; {
-			b := firstBatch(data)
-			if data = data[len(b):]; b.LastOffset() < v.Start || b.BaseOffset() >= v.Limit() || skip(b.BaseOffset(), b.LastOffset()+1, b.MaxTimestamp()) {
-				continue
-			}
-			for r, err := range b.Records() {
-				if err != nil {
-					return fmt.Errorf("%s: %w: the batch at offset %d: %v", p.name(), bucket.ErrDamaged, b.BaseOffset(), err)
-				}
-				if r.Offset >= v.Start && !visit(logstore.TimestampOffset{Offset: r.Offset, Timestamp: r.Timestamp, LeaderEpoch: b.LeaderEpoch()}) {
-					return nil
-				}
-			}
 		}
 	}
 	return nil
+}
+
+func (v *view) scanChunk(p piece, skip func(base, end, maxTime int64) bool, visit func(logstore.TimestampOffset) bool) (more bool, err error) {
+	it, value, err := v.get(p.object)
+	if err != nil {
+		return false, err
+	}
+	defer v.r.release(it)
+	v.noteRead(it, true)
+	for data := value.([]byte); len(data) > 0; {
+		b := firstBatch(data)
+		if data = data[len(b):]; b.LastOffset() < v.Start || b.BaseOffset() >= v.Limit() || skip(b.BaseOffset(), b.LastOffset()+1, b.MaxTimestamp()) {
+			continue
+		}
+		for r, err := range b.Records() {
+			if err != nil {
+				return false, fmt.Errorf("%s: %w: the batch at offset %d: %v", p.name(), bucket.ErrDamaged, b.BaseOffset(), err)
+			}
+			if r.Offset >= v.Start && !visit(logstore.TimestampOffset{Offset: r.Offset, Timestamp: r.Timestamp, LeaderEpoch: b.LeaderEpoch()}) {
+				return false, nil
+			}
+		}
+	}
+	return true, nil
 }

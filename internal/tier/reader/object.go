@@ -3,6 +3,7 @@ package reader
 import (
 	"context"
 	"fmt"
+	"sync"
 	"unsafe"
 
 	"blumfeld/internal/bucket"
@@ -29,8 +30,28 @@ type object struct {
 	chunk tier.Chunk
 }
 
+// buffer holds a chunk that is nearly full. Without its reuse, garbage would double the memory of the cache.
+type buffer [tier.ChunkBytes]byte
+
+// capacity returns the memory of a chunk.
+func (o object) capacity() int64 {
+	if o.chunk.Bytes > tier.ChunkBytes*3/4 {
+		return max(o.chunk.Bytes, tier.ChunkBytes)
+	}
+	return o.chunk.Bytes
+}
+
+func (o object) allocate(buffers *sync.Pool) []byte {
+	if o.capacity() == tier.ChunkBytes {
+		if free, ok := buffers.Get().(*buffer); ok {
+			return free[:o.chunk.Bytes]
+		}
+	}
+	return make([]byte, o.chunk.Bytes, o.capacity())
+}
+
 // load downloads and checks an object. The size is that in memory.
-func (o object) load(ctx context.Context, b bucket.Store) (value any, size int64, err error) {
+func (o object) load(ctx context.Context, b bucket.Store, buffers *sync.Pool) (value any, size int64, err error) {
 	switch o.kind {
 	case tier.KindManifest:
 		m, err := o.folder.Manifest(ctx, b, o.stamp)
@@ -46,14 +67,14 @@ func (o object) load(ctx context.Context, b bucket.Store) (value any, size int64
 		err := tier.ReadJSON(ctx, b, o.name(), &aborted)
 		return aborted, sizeOf(aborted), err
 	}
-	p := make([]byte, o.chunk.Bytes)
+	p := o.allocate(buffers)
 	if err := b.ReadAt(ctx, o.name(), p, o.at); err != nil {
 		return nil, 0, err
 	}
 	if tier.Checksum(0, p) != o.chunk.CRC || endOf(p) != o.chunk.End {
 		return nil, 0, fmt.Errorf("%s: %w: the %d bytes at position %d are not those that were uploaded", o.name(), bucket.ErrDamaged, len(p), o.at)
 	}
-	return p, o.chunk.Bytes, nil
+	return p, o.capacity(), nil
 }
 
 // endOf returns the offset after the last batch, or -1 if p does not consist of whole batches.

@@ -76,18 +76,33 @@ func (r *Reader) CachedBytes() int64 {
 	return r.bytes()
 }
 
-// get returns the value of an object. With `ahead`, no reader needs it yet, and the item is nil if there is no room.
+// get returns the value of an object. With `ahead`, no reader needs it yet, and the item is nil if there is no room. Otherwise the
+// bytes of a chunk are valid until `release`.
 func (r *Reader) get(p *replica.Partition, o object, ahead bool) (*item, any, error) {
 	r.mu.Lock()
 	defer r.dispatch()
 	it := r.want(o, ahead, r.o.Now())
 	if it != nil && it.done {
+		if !ahead && it.isChunk() && it.err == nil {
+			if it.users++; it.users == 1 {
+				r.lent.Add(it.size)
+			}
+		}
 		return it, it.value, it.err
 	}
 	if !ahead {
 		it.waiting, it.late = p, true
 	}
 	return it, nil, replica.ErrDownloading
+}
+
+func (r *Reader) release(it *item) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if it.users--; it.users == 0 {
+		r.lent.Add(-it.size)
+		r.recycle(it)
+	}
 }
 
 // dispatch starts the downloads that may begin, and unlocks mu.
@@ -121,11 +136,11 @@ func (r *Reader) dispatch() {
 
 func (r *Reader) download(it *item) {
 	r.Requests.Add(1)
-	value, size, err := it.load(r.ctx, r.o.Bucket)
+	value, size, err := it.load(r.ctx, r.o.Bucket, &r.buffers)
 	if err != nil {
 		r.Failures.Add(1)
 	} else if it.isChunk() {
-		r.Downloaded.Add(size)
+		r.Downloaded.Add(it.chunk.Bytes)
 	}
 	r.mu.Lock()
 	p := it.waiting
