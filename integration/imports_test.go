@@ -204,7 +204,7 @@ var allowed = map[string][]string{
 	"compat/report":         {},
 	"compat/streams":        {"compat/broker", "compat/kafka", "compat/report", "integration/process"}, // some cases kill a broker; a tool of Apache Kafka resets the offsets of Streams applications
 	"integration":           {},
-	"integration/bench":     {"integration/process", "security/certs"},
+	"integration/bench":     {"integration/process", "internal/bucket/buckettest", "internal/listoffsets", "internal/tier", "security/certs"},
 	"integration/dist":      {"internal/version"}, // the packages have the version of the program
 	"integration/memnet":    {},                   // memnet owns the network of the tests in testing/synctest
 	"integration/namespace": {},                   // namespace owns the private networks of tests
@@ -276,6 +276,7 @@ var everywhere = []string{"internal/background", "internal/backoff", "internal/h
 
 // allowedInTests lists additional packages that test files may import.
 var allowedInTests = map[string][]string{
+	"internal/tier/reader": {"controller", "controller/metadata", "controller/store", "internal/tier/keeper", "logstore/vfs"},
 	"internal/tier/keeper": {"controller/store", "logstore/vfs"},
 
 	"broker/internal/evidence": {"broker/internal/trail"},

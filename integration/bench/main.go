@@ -22,7 +22,8 @@
 // exit code is 1.
 //
 // This command owns the rows and the comparison. It must not know how a broker works inside: the load comes from
-// Kafka's own tools and from Go clients over the network, and the kernel counts the costs of each process.
+// Kafka's own tools and from Go clients over the network, and the kernel counts the costs of each process. Only tier_store.go writes
+// a broker's format, because 100,000 real uploads would take too long.
 package main
 
 import (
