@@ -49,6 +49,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	if err := n.addSteward(ctx, deps, live); err != nil {
 		return Started{}, err
 	}
+	n.reportTier(deps)
 	mender := n.addMender(deps, live)
 	n.certificates.Apply(live.Apply(n.controller.Image())) // the pages must know which listeners ask for certificates
 	s = n.newServer(deps, func(s *server.Server) http.Handler {

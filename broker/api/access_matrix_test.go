@@ -126,7 +126,8 @@ func TestMatrixOfOperations(t *testing.T) {
 	describers, nodes := []acl.Operation{acl.Describe, acl.Alter}, []acl.Operation{acl.ClusterAction}
 	suffice := map[private.Op][]acl.Operation{ // on the cluster
 		private.ReadSchemas: nodes, private.WriteSchemas: nodes, private.CompareStray: nodes, private.CheckLog: nodes,
-		private.ListStrays: describers, private.ReportEvidence: describers, private.ReportHealth: describers, private.DeleteStrays: {acl.Alter},
+		private.DescribeTier: describers,
+		private.ListStrays:   describers, private.ReportEvidence: describers, private.ReportHealth: describers, private.DeleteStrays: {acl.Alter},
 	}
 	withBothPolicies(t, func(t *testing.T, open bool) {
 		f := newCallFixture(t)

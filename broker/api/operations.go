@@ -27,6 +27,7 @@ func operations() map[private.Op]operation {
 		private.CompareStray:   {0, 0, fromFollower},
 		private.CheckLog:       {0, 0, fromFollower},
 		private.ListStrays:     {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }},
+		private.DescribeTier:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }},
 		private.DeleteStrays:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Alter, acl.Cluster()) }},
 		private.GroupHistory:   {0, 0, describesGroup},
 		private.WriteSchemas:   {0, 0, forVisitor},

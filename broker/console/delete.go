@@ -1,10 +1,15 @@
 package console
 
-import "context"
+import (
+	"context"
+
+	"blumfeld/internal/private"
+)
 
 type deletePage struct {
 	topicPage
 	Readers []*group
+	Tier    *private.TierOfTopic
 }
 
 // readDelete is the page that shows what deleteTopic would delete, and asks the user to confirm.
@@ -15,7 +20,7 @@ func readDelete(ctx context.Context, v *visit) (any, error) {
 	}
 	v.title = "Delete " + t.Name
 	v.addSizes(ctx, t)
-	return &deletePage{topicPage{t, ""}, v.admin.Readers(ctx, t)}, nil
+	return &deletePage{topicPage{t, ""}, v.admin.Readers(ctx, t), v.tier(ctx, t)}, nil
 }
 
 func deleteTopic(ctx context.Context, v *visit) (any, error) {

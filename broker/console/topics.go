@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"blumfeld/admin"
+	"blumfeld/internal/private"
+	"blumfeld/internal/verdict/survey"
 )
 
 // maxRows is how many topics or groups a page lists.
@@ -44,6 +46,15 @@ func readTopics(ctx context.Context, v *visit) (any, error) {
 type partitionsPage struct {
 	topicPage
 	Hour *chart
+	Tier *private.TierOfTopic
+}
+
+// tier returns nil if a topic is not tiered, or if the visitor may not see sizes.
+func (v *visit) tier(ctx context.Context, t *topic) *private.TierOfTopic {
+	if !v.seesSizes() {
+		return nil
+	}
+	return survey.Tier(ctx, v.admin, t)
 }
 
 // readPartitions is the page with the partitions of a topic.
@@ -54,7 +65,7 @@ func readPartitions(ctx context.Context, v *visit) (any, error) {
 	}
 	v.title = t.Name + ", partitions"
 	v.addSizes(ctx, t)
-	return &partitionsPage{topicPage{t, "partitions"}, v.past(ctx, []*topic{t}).written(t)}, nil
+	return &partitionsPage{topicPage{t, "partitions"}, v.past(ctx, []*topic{t}).written(t), v.tier(ctx, t)}, nil
 }
 
 type findPage struct {

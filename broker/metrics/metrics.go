@@ -22,6 +22,8 @@ import (
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
+	"blumfeld/internal/tier/keeper"
+	"blumfeld/internal/tier/reader"
 	"blumfeld/internal/verdict"
 	"blumfeld/logstore"
 )
@@ -49,8 +51,11 @@ type Broker struct {
 	Shares      *leader.Leader
 	ShareStates *router.Router
 	Others      *peer.Brokers
+	Keeper      *keeper.Keeper
+	Reader      *reader.Reader
 	Facts       func(sees func(topic string) bool) verdict.Facts // what the broker knows without a request
 
+	HasTier       bool
 	EachPartition bool // false leaves out the series with the label `partition`
 	MaxGroups     int  // that get series of their own
 }
@@ -97,7 +102,8 @@ type snapshot struct {
 	quorum  controller.Quorum // only on the active controller
 	replicas
 	groups
-	open txn.Open
+	open   txn.Open
+	tiered map[string]tieredTopic
 }
 
 func (m Collector) snapshot() *snapshot {
@@ -111,7 +117,7 @@ func (m Collector) snapshot() *snapshot {
 	}
 	if m.Broker != nil {
 		s.groups = m.readGroups(ctx, s.image)
-		s.replicas, s.open = m.readReplicas(), m.Txns.Open()
+		s.replicas, s.open, s.tiered = m.readReplicas(), m.Txns.Open(), m.readTier(s.image)
 	}
 	return s
 }

@@ -157,6 +157,8 @@ func shortening(before admin.Settings, changes []admin.Change) (keys []string) {
 			shortens = deletes && !before.HasPolicy("delete") || compacts && !before.HasPolicy("compact")
 		case config.TopicRetentionMs.Name(), config.TopicRetentionBytes.Name():
 			shortens = deletes && lowers(c)
+		case config.TopicRemoteStorageEnable.Name():
+			shortens = c.Old.Value == "true" && (c.Value == nil || !strings.EqualFold(strings.TrimSpace(*c.Value), "true"))
 		case config.TopicMinCompactionLagMs.Name(), config.TopicDeleteRetentionMs.Name():
 			shortens = compacts && lowers(c)
 		}

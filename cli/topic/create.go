@@ -141,5 +141,8 @@ func (o *creation) create(ctx context.Context, a *call.Admin, t admin.NewTopic) 
 }
 
 func suggest(err error, configs map[string]string) error {
+	if err != nil && strings.Contains(err.Error(), "Tiered Storage functionality is disabled") { // Kafka's words
+		return call.Errorf(call.Failed, "%w", err).Try("Start each broker of Blumfeld with --tier s3://BUCKET/PREFIX or --tier file:///FOLDER.")
+	}
 	return config.TopicDefs().Suggest(err, slices.Sorted(maps.Keys(configs))...)
 }

@@ -7,18 +7,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"blumfeld/admin"
+	"blumfeld/broker/config"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
 	"blumfeld/internal/verdict"
+	"blumfeld/internal/verdict/survey"
 )
 
 type description struct {
 	summary
-	Records    terminal.Number `json:"records"`
-	Size       terminal.Number `json:"size_bytes"`
-	Partitions []partition     `json:"partitions"`
-	Configs    []setting       `json:"configs"`
-	Groups     []reader        `json:"groups"`
+	Records    terminal.Number  `json:"records"`
+	Size       terminal.Number  `json:"size_bytes"`
+	Remote     *terminal.Number `json:"remote_bytes,omitempty"` // only for a tiered topic
+	Partitions []partition      `json:"partitions"`
+	Configs    []setting        `json:"configs"`
+	Groups     []reader         `json:"groups"`
 }
 
 type partition struct {
@@ -29,6 +32,14 @@ type partition struct {
 	Start    terminal.Number `json:"start_offset"`
 	End      terminal.Number `json:"end_offset"`
 	Size     terminal.Number `json:"size_bytes"`
+	*tiers
+}
+
+// tiers is what only a partition of a tiered topic has.
+type tiers struct {
+	LocalStart terminal.Number `json:"local_start_offset"`
+	RemoteEnd  terminal.Number `json:"remote_end_offset"`
+	Remote     terminal.Number `json:"remote_bytes"`
 }
 
 type setting struct {
@@ -61,6 +72,9 @@ func describeCommand(c *call.Call) *cobra.Command {
 				settings, err := a.Settings(ctx, t.Name)
 				d = describe(t, a.AddSizes(ctx, []*admin.Topic{t}), a.Readers(ctx, t))
 				d.addConfigs(settings, allConfigs)
+				if settings.Value(config.TopicRemoteStorageEnable.Name()) == "true" {
+					d.addTiers(ctx, a.Client, t)
+				}
 				return err
 			})
 			if err != nil {
@@ -89,11 +103,11 @@ func stale(ctx context.Context, a *admin.Client) bool {
 
 // describe leaves a sum unknown if one of its parts is.
 func describe(t *admin.Topic, disks map[int32][]admin.Disk, readers []*admin.Group) description {
-	d := description{summarize(t), terminal.Number(t.Records()), terminal.Number(t.Size()), []partition{}, []setting{}, []reader{}}
+	d := description{summarize(t), terminal.Number(t.Records()), terminal.Number(t.Size()), nil, []partition{}, []setting{}, []reader{}}
 	for _, p := range t.Partitions {
 		row := partition{
 			p.ID, terminal.Number(p.Leader), append([]int32{}, p.Replicas...), append([]int32{}, p.ISR...),
-			terminal.Number(p.Start), terminal.Number(p.End), terminal.Number(p.Size),
+			terminal.Number(p.Start), terminal.Number(p.End), terminal.Number(p.Size), nil,
 		}
 		if p.Start < 0 || p.End < 0 {
 			d.Records = -1
@@ -107,6 +121,26 @@ func describe(t *admin.Topic, disks map[int32][]admin.Disk, readers []*admin.Gro
 		d.Groups = append(d.Groups, reader{g.Name, g.State, terminal.Number(g.Lag()), terminal.Number(g.TotalLag())})
 	}
 	return d
+}
+
+// earliestLocal is the timestamp for which ListOffsets returns the first offset on the leader's disk.
+const earliestLocal = -4
+
+func (d *description) addTiers(ctx context.Context, a *admin.Client, t *admin.Topic) {
+	starts, remote := a.ListOffsets(ctx, []*admin.Topic{t}, earliestLocal), survey.Tier(ctx, a, t)
+	if d.Remote = new(terminal.Number(-1)); remote != nil {
+		*d.Remote = terminal.Number(remote.Bytes())
+	}
+	for i, p := range t.Partitions {
+		row := &tiers{-1, -1, -1}
+		if start, ok := starts[p.Place()]; ok {
+			row.LocalStart = terminal.Number(start)
+		}
+		if remote != nil {
+			row.RemoteEnd, row.Remote = terminal.Number(remote.Partitions[i].End), terminal.Number(remote.Partitions[i].Bytes)
+		}
+		d.Partitions[i].tiers = row
+	}
 }
 
 func (d *description) addConfigs(settings admin.Settings, all bool) {
@@ -134,10 +168,19 @@ func (d *description) print(out *terminal.Terminal) error {
 	table.Row("Partitions:", d.PartitionCount)
 	table.Row("Replicas:", d.ReplicationFactor)
 	table.Row("Records:", d.Records)
-	table.Row("Size:", size(d.Size))
-	next("partition", "leader", "replicas", "in-sync", "start", "end", "size")
+	if d.Remote == nil {
+		table.Row("Size:", size(d.Size))
+		next("partition", "leader", "replicas", "in-sync", "start", "end", "size")
+	} else {
+		table.Row("Size:", size(d.Size)+" local, "+size(*d.Remote)+" remote")
+		next("partition", "leader", "replicas", "in-sync", "start", "end", "local", "remote", "local-start", "remote-end")
+	}
 	for _, p := range d.Partitions {
-		table.Row(p.ID, p.Leader, p.Replicas, p.ISR, p.Start, p.End, size(p.Size))
+		cells := []any{p.ID, p.Leader, p.Replicas, p.ISR, p.Start, p.End, size(p.Size)}
+		if p.tiers != nil {
+			cells = append(cells, size(p.Remote), p.LocalStart, p.RemoteEnd)
+		}
+		table.Row(cells...)
 	}
 	if len(d.Configs) > 0 {
 		next("config", "value", "source")

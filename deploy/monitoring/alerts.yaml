@@ -131,6 +131,13 @@ groups:
         annotations:
           summary: "The cleaner of {{ $labels.instance }} has work, but finishes none."
           description: "Check the free space, log.cleaner.threads and log.cleaner.io.max.bytes.per.second."
+      - alert: BlumfeldUploadsLag
+        expr: max by (job, instance) (blumfeld_tier_upload_overdue_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The uploads of {{ $labels.instance }} are {{ $value | humanizeDuration }} late."
+          description: "Its disk fills, and the bucket lacks these records. blumfeld cluster status has the error of the store."
   - name: blumfeld-clients
     rules:
       - alert: BlumfeldRequestsFail

@@ -204,6 +204,17 @@ tests:
       - eval_time: 70m
         expr: 'sum without (alertname, alertstate, severity) (ALERTS{alertname="BlumfeldCleanerStuck",alertstate="firing"})'
         exp_samples: [{ labels: '{job="k",instance="a"}', value: 1 }]
+  - name: BlumfeldUploadsLag
+    interval: 1m
+    input_series:
+      - { series: 'blumfeld_tier_upload_overdue_seconds{job="k",instance="a",topic="t"}', values: 0+60x10 }
+      - { series: 'blumfeld_tier_upload_overdue_seconds{job="k",instance="a",topic="u"}', values: 0x10 }
+      - { series: 'blumfeld_tier_upload_overdue_seconds{job="k",instance="b",topic="t"}', values: 0+60x4 0x5 }
+    promql_expr_test:
+      - { eval_time: 6m, expr: 'ALERTS{alertname="BlumfeldUploadsLag",alertstate="firing"}' }
+      - eval_time: 8m
+        expr: 'sum without (alertname, alertstate, severity) (ALERTS{alertname="BlumfeldUploadsLag",alertstate="firing"})'
+        exp_samples: [{ labels: '{job="k",instance="a"}', value: 1 }]
   - name: BlumfeldRequestsFail
     interval: 1m
     input_series:

@@ -41,6 +41,11 @@ func Run(args ...string) Command { return command("run", -1, args...) }
 // RunStopped is `blumfeld args...` with the flags of a node, while this node is stopped.
 func RunStopped(node int32, args ...string) Command { return command("run_stopped", node, args...) }
 
+// Trim gives up the records of a partition before an offset.
+func Trim(topic string, partition int32, before int64) Command {
+	return Run(withOperands([]string{"topic", "trim", "-p", fmt.Sprint(partition), "--before", fmt.Sprint(before), "--yes"}, topic)...).losing()
+}
+
 func (c Command) ifGone(ids ...int32) Command {
 	c.IfGone = append([]int32{}, ids...)
 	return c

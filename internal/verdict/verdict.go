@@ -70,6 +70,7 @@ func Judge(f Facts, now time.Time) Verdict {
 	j.controllers()
 	j.dirs()
 	j.strays()
+	j.tiers()
 	for _, n := range j.Nodes {
 		j.Problems.merge(j.Reports[n.ID].Problems)
 		j.Notes.merge(j.Reports[n.ID].Notes)

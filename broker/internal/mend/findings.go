@@ -95,8 +95,11 @@ func (r *repair) remedy(s state) (advice string, _ []verdict.Command) {
 		if !r.log.Config().Delete || metadata.IsInternalTopic(topic) {
 			return advice, disk
 		}
-		trim := run([]string{"topic", "trim", "-p", fmt.Sprint(r.log.Partition()), "--before", fmt.Sprint(s.trim)}, topic)
-		trim.LosesRecords, trim.IfGone = true, slices.DeleteFunc(append(trim.IfGone, replicas...), image.Active)
+		if r.log.Config().Tiered {
+			advice += " Uploads stop at the damage, and a trim also deletes the records in the bucket."
+		}
+		trim := verdict.Trim(topic, r.log.Partition(), s.trim)
+		trim.IfGone = slices.DeleteFunc(append(trim.IfGone, replicas...), image.Active)
 		return advice + " Retention or a trim deletes the damage, together with all records before it.", append(disk, trim)
 	case noSource:
 		return "It is copied again when the partition has a leader that answers and is not damaged too.", wait

@@ -42,7 +42,8 @@ type Options struct {
 	Controller *controller.Controller
 	Settings   func(*metadata.Image, *metadata.Topic) replica.Settings
 	Connect    func(broker int32) *peer.Peer
-	Damaged    <-chan struct{} // gets an element when the Damage of a log has changed
+	Damaged    <-chan struct{}                               // gets an element when the Damage of a log has changed
+	Shed       func(p *replica.Partition, before int64) bool // deletes local records, if tiered storage has them
 	Logger     *slog.Logger
 }
 

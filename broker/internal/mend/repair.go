@@ -58,7 +58,9 @@ func (r *repair) step(ctx context.Context, p *replica.Partition) state {
 	var s state
 	switch {
 	case now.Leader == r.NodeID:
-		s = r.handOver(ctx, now)
+		if s = r.handOver(ctx, now); s.stage == noCopy && r.Shed(p, s.trim) {
+			s = state{stage: working}
+		}
 	case now.Leader == metadata.NoLeader:
 		s.stage = noSource
 	case closed || r.resume > 0:

@@ -1,0 +1,176 @@
+package selfcheck
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"blumfeld/broker/config"
+	"blumfeld/broker/internal/steward"
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/bucket"
+	"blumfeld/internal/private"
+	"blumfeld/internal/tier"
+	"blumfeld/internal/tier/keeper"
+	"blumfeld/internal/tier/reader"
+	"blumfeld/internal/verdict"
+	"blumfeld/security/acl"
+)
+
+// tierPatience is how long uploads may fail or be late until this is a problem. Each store has short outages.
+const tierPatience = 30 * time.Second
+
+// Tier tells how the tiered storage of a broker is doing. The errors of the store are in the remedies, which need Describe on the cluster.
+type Tier struct {
+	Node    int32
+	Values  config.Values
+	Image   func() *metadata.Image
+	Keeper  *keeper.Keeper
+	Reader  *reader.Reader
+	Steward *steward.Steward
+}
+
+// Describe is the handler of private.DescribeTier.
+func (t Tier) Describe(_ context.Context, c private.Call, rights private.Rights) (any, []byte, error) {
+	var out private.TierOfTopic
+	image := t.Image()
+	topic, ok := image.Topic(string(c.Data))
+	if !ok || !image.Tiered(topic) || !rights.May(acl.Describe, acl.Topic(topic.Name)) {
+		return out, nil, nil
+	}
+	for i := range topic.Partitions {
+		u := private.Uploaded{End: -1}
+		if at := image.Tier(topic.ID, int32(i)); at.HasRecords() {
+			u = private.Uploaded{Bytes: at.Bytes, End: at.End}
+		}
+		out.Partitions = append(out.Partitions, u)
+	}
+	if out.Bytes() == 0 && !config.TopicRemoteStorageEnable.Of(t.Values, topic.Configs) {
+		out.Partitions = nil
+	}
+	return out, nil, nil
+}
+
+// AddFindings is an element of Broker.Checks.
+func (t Tier) AddFindings(v *verdict.Verdict, sees Sees) {
+	image := t.Image()
+	if config.Tier.Of(t.Values) == "" {
+		t.checkNeed(v, image, sees)
+		return
+	}
+	if config.TierReadOnly.Of(t.Values) {
+		v.Notes.Add("tier_read_only", "only reads the bucket", t.me(), "New records stay on the disk, because it has "+config.TierReadOnly.Name()+".")
+	} else if image.TierOwner().ReadOnly {
+		v.Notes.Add("tier_read_only", "only reads the bucket", []string{"this recovered cluster"}, "New records stay on the disks. "+
+			"If the original cluster is gone for good, stop one broker and run with its flags: blumfeld recover --take-over.")
+	}
+	t.checkUploads(v, sees)
+	t.checkReads(v, sees)
+	s := t.Steward.Status()
+	if s.Err != nil {
+		failures{t.me(), s.Err, s.Failing}.report(v, "snapshots or deletions in the bucket fail on", "A recovery would get old metadata and offsets.")
+	}
+	noteUnknown(v, s.Unknown)
+}
+
+func (t Tier) me() []string { return []string{fmt.Sprint("broker ", t.Node)} }
+
+func (t Tier) place(topic string, partition int32) string {
+	return fmt.Sprintf("%s-%d on broker %d", topic, partition, t.Node)
+}
+
+// checkNeed judges a broker without a tier. A move can give it any partition.
+func (t Tier) checkNeed(v *verdict.Verdict, image *metadata.Image, sees Sees) {
+	for topic := range image.Topics() {
+		if image.Tiered(topic) && config.TopicRemoteStorageEnable.Of(t.Values, topic.Configs) && sees(topic.Name) {
+			v.Problems.Add("tier_missing", "topics are tiered, but there is no --tier on", t.me(),
+				"It can neither upload nor read old records. Restart it with the cluster's --tier.", verdict.Restart(t.Node))
+			return
+		}
+	}
+}
+
+// failures are things that fail in the same way. The error of the oldest stands for all.
+type failures struct {
+	subjects []string
+	err      error
+	longest  time.Duration
+}
+
+func (f *failures) add(subject string, err error, since time.Duration) {
+	if f.subjects = append(f.subjects, subject); f.err == nil || since > f.longest {
+		f.err, f.longest = err, since
+	}
+}
+
+func (f failures) report(v *verdict.Verdict, text, effect string) {
+	list := &v.Notes
+	if f.longest >= tierPatience {
+		list = &v.Problems
+	}
+	list.Add("tier_failing", text, f.subjects, fmt.Sprintf("The error is: %v. %s Repair the store, or correct --tier and its credentials.", f.err, effect), verdict.Wait())
+}
+
+func (t Tier) checkUploads(v *verdict.Verdict, sees Sees) {
+	all := slices.DeleteFunc(t.Keeper.Status(), func(s keeper.Status) bool { return !sees(s.Topic) })
+	slices.SortFunc(all, func(a, b keeper.Status) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	var failing, lost failures
+	var late, unknown []string
+	for _, s := range all {
+		switch {
+		case errors.Is(s.Err, tier.ErrReadOnly):
+			checkOwner(v, s.Err)
+		case errors.Is(s.Err, bucket.ErrNotFound) || errors.Is(s.Err, bucket.ErrDamaged):
+			lost.add(t.place(s.Topic, s.Partition), s.Err, 0)
+		case s.Err != nil:
+			failing.add(t.place(s.Topic, s.Partition), s.Err, s.Failing)
+		case s.Late >= tierPatience:
+			late = append(late, t.place(s.Topic, s.Partition))
+		}
+		if s.Unknown != "" {
+			unknown = append(unknown, s.Unknown)
+		}
+	}
+	failing.report(v, "uploads fail", "Records stay on the disk meanwhile.")
+	v.Problems.Add("tier_damaged", "the list of objects is missing or damaged", lost.subjects, fmt.Sprintf("The error is: %v.", lost.err))
+	v.Problems.Add("tier_lagging", "uploads are late", late,
+		"The store is slow or hangs, or "+config.RemoteLogManagerCopyMaxBytesPerSecond.Name()+" is too low. Records stay on the disk meanwhile.", verdict.Wait())
+	noteUnknown(v, unknown)
+}
+
+func (t Tier) checkReads(v *verdict.Verdict, sees Sees) {
+	all := slices.DeleteFunc(t.Reader.Status(), func(f reader.Failure) bool { return !sees(f.Topic) })
+	slices.SortFunc(all, func(a, b reader.Failure) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	var failing, lost failures
+	var trims []verdict.Command
+	for _, f := range all {
+		subject := fmt.Sprintf("%s (before offset %d)", t.place(f.Topic, f.Partition), f.End)
+		if !f.Lost {
+			failing.add(subject, f.Err, 0) // only a note: nobody may have tried since the store is back
+			continue
+		}
+		lost.add(subject, f.Err, 0)
+		trims = append(trims, verdict.Trim(f.Topic, f.Partition, f.End))
+	}
+	failing.report(v, "reads of old records have failed", "Consumers try again.")
+	v.Problems.Add("tier_damaged", "an object is missing or damaged", lost.subjects,
+		fmt.Sprintf("The error is: %v. Check --tier, or put the object back. A trim gives up its records and all older ones.", lost.err), trims...)
+}
+
+func checkOwner(v *verdict.Verdict, err error) {
+	if errors.Is(err, tier.ErrTakenOver) && !v.Problems.Has("tier_taken_over") {
+		v.Problems.Add("tier_taken_over", "a recovered cluster has taken over the bucket of", []string{"this cluster"}, "Nothing is uploaded any more. "+
+			"Move the clients to that cluster. If it was a mistake, stop that cluster, then stop one broker here and run with its flags: blumfeld recover --take-over.")
+	}
+}
+
+func noteUnknown(v *verdict.Verdict, keys []string) {
+	v.Notes.Add("tier_unknown_objects", "unknown objects in the bucket", keys, "They are kept, because this cluster has no record of their deletion.")
+}
