@@ -85,7 +85,7 @@ func (c Config) repairOptions() repair.Options {
 func (c Config) rebuildOptions() repair.Options {
 	c, o := c.complete(), c.repairOptions()
 	if c.hasBucket() {
-		o.Bucket, o.WasInCluster = c.openBucket(), c.wasInCluster()
+		o.Bucket, o.HasServed, o.WasInCluster = c.openBucket(), c.logsHave("broker.dirs") || c.logsHave("broker.stamp"), c.wasInCluster()
 	}
 	return o
 }

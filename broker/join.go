@@ -158,9 +158,11 @@ func ownerOfLogs(c Config) (clusterID string, nodeID int32) {
 
 // wasInCluster reports whether the logs have the inventory's note of a registration in a cluster. Their cluster id does not show that,
 // because a single node can get the same one from CLUSTER_ID or from a backup.
-func (c Config) wasInCluster() bool {
+func (c Config) wasInCluster() bool { return c.logsHave("broker.epoch") }
+
+func (c Config) logsHave(file string) bool {
 	return slices.ContainsFunc(c.Values.LogDirs(), func(dir string) bool {
-		_, err := c.FS.Stat(filepath.Join(dir, "broker.epoch"))
+		_, err := c.FS.Stat(filepath.Join(dir, file))
 		return err == nil
 	})
 }

@@ -122,6 +122,7 @@ type contents struct {
 	image     *metadata.Image
 	schemas   schemas
 	deletions []metadata.TierDeletion
+	lineage   string
 }
 
 // checkBackup reads a whole backup.
@@ -134,20 +135,16 @@ func checkBackup(ctx context.Context, file io.ReadSeeker) (c contents, err error
 	if c.keys, err = metadata.ReadBackup(ctx, in, s); err != nil {
 		return c, err
 	}
-	if c.image, err = loadImage(ctx, s); err != nil {
-		return c, err
-	}
-	kvs, _, err := s.Range(ctx, metadata.TierDeletionsPrefix)
-	if c.deletions = metadata.TierDeletions(kvs); err == nil {
+	if err = c.load(ctx, s); err == nil {
 		c.schemas, err = readSchemas(ctx, in)
 	}
 	return c, err
 }
 
-func loadImage(ctx context.Context, s store.Store) (*metadata.Image, error) {
+func (c *contents) load(ctx context.Context, s store.Store) error {
 	kvs, revision, err := s.Range(ctx, metadata.Prefix)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if conds, ops := metadata.UpgradeFormat(kvs); len(ops) > 0 {
 		if _, _, err = s.Txn(ctx, conds, ops); err == nil {
@@ -156,9 +153,16 @@ func loadImage(ctx context.Context, s store.Store) (*metadata.Image, error) {
 	}
 	replay, unknown := metadata.Load(kvs, revision, func(string, error) {})
 	if err := errors.Join(err, unknown); err != nil {
-		return nil, err
+		return err
 	}
-	return replay.Image(), nil
+	kvs, _, err = s.Range(ctx, metadata.TierStatePrefix)
+	c.image, c.deletions = replay.Image(), metadata.TierDeletions(kvs)
+	for _, kv := range kvs {
+		if kv.Key == metadata.TierLineageKey {
+			c.lineage = string(kv.Value)
+		}
+	}
+	return err
 }
 
 // Restore fills an empty metadata store from a backup. Like Recover, it also reads the logs, which can be newer than

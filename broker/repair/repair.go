@@ -26,6 +26,7 @@ type Options struct {
 	Members   []int32 // of the joined cluster, as far as this node knows them
 
 	Bucket       bucket.Store // nil without tiered storage
+	HasServed    bool         // a broker has run on the log directories
 	WasInCluster bool         // the log directories have served in a cluster with other nodes
 }
 

@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -16,6 +17,7 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 	"blumfeld/internal/tier"
+	"blumfeld/internal/tier/estate"
 	"blumfeld/logstore/vfs"
 )
 
@@ -28,26 +30,35 @@ func TakeOver(ctx context.Context, o Options, out io.Writer) (done bool, err err
 	if !o.Files.TakeOver || o.Files.Replace || o.Bucket == nil || o.Files.Exist == nil || !o.Files.Exist(folder) {
 		return false, nil
 	}
-	var image *metadata.Image
+	var own contents
 	if err := o.Files.Read(ctx, folder, settings.NodeID(o.Values), o.Logger, func(s store.Store) error {
 		empty, err := metadata.IsEmpty(ctx, s)
 		if err == nil && !empty {
-			image, err = loadImage(ctx, s)
+			err = own.load(ctx, s)
 		}
 		return err
 	}); err != nil {
 		return false, fmt.Errorf("metadata: %w; the node must be stopped; %s", err, replaceAdvice)
-	} else if image == nil { // a rebuild was interrupted
+	} else if own.image == nil { // a rebuild was interrupted
 		return false, nil
 	}
-	c, exists, err := o.ownCluster(ctx, image.ClusterID())
+	c, exists, err := o.ownCluster(ctx, own.image.ClusterID())
 	if !exists || err != nil {
 		return false, cmp.Or(err, fmt.Errorf("this node belongs to cluster %s, of which the bucket has nothing: check --tier, "+
 			"or give a new machine an empty directory with --log-dirs", c.ID))
 	}
+	if s, _, err := c.Load(ctx, estate.MetadataPart); err != nil {
+		return false, err
+	} else if s != nil {
+		if saved, err := checkBackup(ctx, bytes.NewReader(s.Body)); err != nil || saved.lineage != own.lineage {
+			return false, cmp.Or(err, errors.New("the metadata of this node is not from the cluster in the bucket, and would destroy its snapshots: "+
+				"run the command again with --replace, which keeps the logs and the old files"))
+		}
+	}
 	owner, err := c.TakeOver(ctx)
 	if err == nil {
-		err = vfs.WriteFileAtomic(o.FS, o.Values.MetadataDir(), takeOverFile, strconv.AppendInt(nil, owner.Generation, 10))
+		dir := o.Values.MetadataDir()
+		err = vfs.WriteFileAtomic(o.FS, dir, filepath.Join(dir, takeOverFile), strconv.AppendInt(nil, owner.Generation, 10))
 	}
 	if err != nil {
 		return false, err

@@ -181,6 +181,15 @@ func (c *comeback) fill(ctx context.Context, own func(context.Context, *stopped)
 	if err := c.dirs.CheckClusterID(c.cluster.ID, true); err != nil {
 		return err
 	}
+	for _, dir := range c.dirs.All {
+		for _, found := range dir.Logs() {
+			if !c.HasServed && found.TopicID == [16]byte{} { // an interrupted run has begun it
+				if err := dir.MarkStray(found.Topic, found.Partition); err != nil {
+					return err
+				}
+			}
+		}
+	}
 	if err := c.read(ctx); err != nil {
 		return err
 	}
@@ -238,6 +247,9 @@ func (n *stopped) write(ctx context.Context, ops ...store.Op) error {
 func (c *comeback) settle(ctx context.Context) error {
 	c.owner.ReadOnly = c.owner.ReadOnly || len(c.damaged) > 0
 	ops := []store.Op{metadata.SetTierOwner(c.owner)}
+	if c.saved.lineage != "" { // a backup can be older than the tier
+		ops = append(ops, store.Put(metadata.TierLineageKey, []byte(c.saved.lineage)))
+	}
 	for _, d := range c.saved.deletions {
 		d.Generation = c.owner.Generation
 		ops = append(ops, d.Record())
@@ -249,7 +261,7 @@ func (c *comeback) report(f *findings) error {
 	var empty []string
 	image := c.controller.Image()
 	for t := range image.Topics() {
-		_, hasLogs := f.epochs[refOf(t)]
+		hasLogs := f.hasRecords(t)
 		if found := c.topics[t.ID]; c.Values.Topic(t.Configs).RemoteStorage {
 			complete, more := found.Partitions[0].Complete, ""
 			for n := range t.Partitions {

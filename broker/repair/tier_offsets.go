@@ -50,7 +50,7 @@ func (c *comeback) bringOffsets(ctx context.Context, f *findings, waits bool) er
 			return fmt.Errorf("%s-%d: %w", t.Name, s.Partition, err)
 		}
 	}
-	if waits {
+	if waits || !c.HasServed {
 		return c.createLogs(logs)
 	}
 	return nil

@@ -24,6 +24,11 @@ import (
 
 func refOf(t *metadata.Topic) controller.TopicRef { return controller.TopicRef{Name: t.Name, ID: t.ID} }
 
+// hasRecords reports whether a log of the topic has ever had a leader. An interrupted run leaves logs that have not.
+func (f *findings) hasRecords(t *metadata.Topic) bool {
+	return slices.ContainsFunc(f.epochs[refOf(t)], func(next int32) bool { return next > 0 })
+}
+
 // dropTopic removes a topic from the metadata. No user has asked for this, so its objects stay.
 func dropTopic(ctx context.Context, c *controller.Controller, id [16]byte) error {
 	results, rev := c.DeleteTopics(ctx, []controller.TopicRef{{ID: id}})
@@ -141,7 +146,7 @@ func (c *comeback) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
 			if at.HasRecords() {
 				gone++
 			}
-			if c.alone && epochs == nil { // no offset is used twice
+			if c.alone && !f.hasRecords(&t) { // no offset is used twice
 				at.Start = at.Next()
 			}
 			at = tier.Pointer{Start: at.Start}
@@ -203,7 +208,7 @@ func (c *comeback) configure(t *metadata.Topic) map[string]string {
 	return configs
 }
 
-// createLogs is for a cluster from properties, which waits for its brokers. It elects no leader for a partition without any log.
+// createLogs gives a new machine empty logs. Otherwise its start would report a loss, and a cluster from properties would elect no leaders.
 func (c *comeback) createLogs(logs logDirs) error {
 	for t := range c.controller.Image().Topics() {
 		for n := range t.Partitions {

@@ -81,7 +81,7 @@ func (c Cluster) Claim(ctx context.Context, generation int64, lineage string) er
 		return err
 	}
 	return fmt.Errorf("the snapshots of cluster %s come from other metadata, and are kept: if another cluster has this id, choose another prefix; "+
-		"otherwise stop a controller, and run `blumfeld recover --tier URL --take-over`, with --replace to get that metadata back", c.ID)
+		"otherwise stop all nodes, and get that metadata back with `blumfeld recover --tier URL --take-over --replace`", c.ID)
 }
 
 // attempts bounds how often a reader begins again because a living owner has replaced an object.
