@@ -26,6 +26,9 @@ func TestWrongValues(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string]string{
 		`image: ""`:                                              "set image",
+		`tier: {url: "s3://a:b@c"}`:                              "without credentials",
+		`tier: {url: "file:///tmp/archive"}`:                     "that all pods share",
+		`properties: {blumfeld.tier.secret.access.key: a}`:       "tier.secret",
 		`replica: 3`:                                             "replica",
 		`replicas: -1`:                                           "replicas",
 		`storage: {size: 10GB}`:                                  "size",
@@ -96,6 +99,25 @@ func TestValuesOfThePod(t *testing.T) {
 	for _, o := range render(t, secure+"fullnameOverride: other", nil) {
 		if !strings.HasPrefix(o.Metadata.Name, "other") {
 			t.Errorf("the %s %s ignores fullnameOverride", o.Kind, o.Metadata.Name)
+		}
+	}
+}
+
+func TestTier(t *testing.T) {
+	t.Parallel()
+	for values, wants := range map[string][]string{
+		`tier: {url: "s3://b/p", secret: keys, caSecret: ca}`: {
+			`"--tier=s3://b/p"`, `{"name":"AWS_SECRET_ACCESS_KEY","valueFrom":{"secretKeyRef":{"key":"AWS_SECRET_ACCESS_KEY","name":"keys"}}}`,
+			`"AWS_CA_BUNDLE","value":"/etc/blumfeld/tier-ca/ca.crt"`, `"mountPath":"/etc/blumfeld/tier-ca"`, `"secretName":"ca"`,
+		},
+		"tier: {url: 'file:///v'}\nvolumeMounts: [{name: v, mountPath: /v/}]": {`"--tier=file:///v"`},
+		"tier: null\nserviceAccountName: role":                                {`"serviceAccountName":"role"`},
+	} {
+		got := render(t, values, nil).find(t, "StatefulSet", release).Spec.Template
+		for _, want := range wants {
+			if !strings.Contains(string(got), want) {
+				t.Errorf("%s: the pod lacks %s:\n%s", values, want, got)
+			}
 		}
 	}
 }

@@ -28,6 +28,12 @@ storage:
   size: 10Gi
   className: "" # the default class
 
+# Tiered storage; see docs/object-stores.md.
+tier:
+  url: "" # s3://BUCKET/PREFIX, or file:///FOLDER on one of `volumes` that all pods share
+  secret: "" # with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; web identity needs `serviceAccountName` instead
+  caSecret: "" # with ca.crt, if the store's certificate comes from your own authority
+
 tls:
   secret: "" # with tls.crt and tls.key; it turns TLS on for all clients
   keystore: "" # instead, the entry that has both the key and the certificates; pods then follow its changes
@@ -63,6 +69,7 @@ spread: ScheduleAnyway
 podAnnotations: {}
 podLabels: {}
 priorityClassName: ""
+serviceAccountName: "" # an existing one
 # Further entries for the pod and its container, in the form of Kubernetes.
 env: []
 volumes: []

@@ -85,6 +85,19 @@ blumfeld.bootstrap.users: {{ range concat .admins .others | uniq }} SCRAM-SHA-51
 {{- else if and (not $v.newCluster) (eq (int $v.replicas) 1) }}
   {{- fail "a single pod has no cluster to join: set newCluster to true" }}
 {{- end }}
+{{- with ($v.tier | default dict).url }}
+  {{- $url := printf "%s/" . }}
+  {{- $usable := regexMatch "^s3://[^@?#]+$" . }}
+  {{- range $v.volumeMounts }}
+    {{- $usable = or $usable (hasPrefix (printf "file://%s/" (clean .mountPath)) $url) }}
+  {{- end }}
+  {{- if not $usable }}
+    {{- fail "tier.url must be s3://BUCKET/PREFIX without credentials, or file:///FOLDER in one of volumeMounts that all pods share" }}
+  {{- end }}
+{{- end }}
+{{- if hasKey ($v.properties | default dict) "blumfeld.tier.secret.access.key" }}
+  {{- fail "the properties are visible in the pod's command line: put the keys of the store into tier.secret" }}
+{{- end }}
 {{- with $v.outside }}{{ if .host }}
   {{- if not (or .insecure (and $v.tls.secret $v.users.secret)) }}
     {{- fail "outside.host opens the cluster to other networks: set tls.secret and users.secret, or outside.insecure" }}

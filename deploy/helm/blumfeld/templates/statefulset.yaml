@@ -1,5 +1,6 @@
 {{- include "blumfeld.check" . -}}
 {{- $wait := ternary .Values.stopWaitSeconds 300 (hasKey .Values "stopWaitSeconds") | int -}}
+{{- $tier := .Values.tier | default dict -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -18,6 +19,9 @@ spec:
       labels: {{ merge (include "blumfeld.selector" . | fromYaml) (.Values.podLabels | default dict) | toJson }}
       annotations: {{ toJson .Values.podAnnotations }}
     spec:
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false # the broker would read KAFKA_* of a Service as properties
       terminationGracePeriodSeconds: {{ add .Values.terminationGracePeriodSeconds $wait }} # it includes preStop
@@ -52,6 +56,9 @@ spec:
             {{- range $key, $value := .Values.properties }}
             - {{ printf "--override=%s=%s" $key (ternary $value (toJson $value) (kindIs "string" $value)) | replace "$" "$$" | quote }}
             {{- end }}
+            {{- with $tier.url }}
+            - {{ printf "--tier=%s" . | replace "$" "$$" | quote }}
+            {{- end }}
             {{- range .Values.flags }}
             - {{ replace "$" "$$" . | quote }}
             {{- end }}
@@ -70,6 +77,14 @@ spec:
             {{- end }}
             - name: BLUMFELD_COMMAND_CONFIG
               value: /etc/blumfeld/config/client.properties
+            {{- if $tier.secret }}{{ range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" }}
+            - name: {{ . }}
+              valueFrom: { secretKeyRef: { name: {{ quote $tier.secret }}, key: {{ . }} } }
+            {{- end }}{{ end }}
+            {{- if $tier.caSecret }}
+            - name: AWS_CA_BUNDLE
+              value: /etc/blumfeld/tier-ca/ca.crt
+            {{- end }}
             {{- range .Values.env }}
             - {{ toJson . }}
             {{- end }}
@@ -109,7 +124,7 @@ spec:
             - {{ toJson . }}
             {{- end }}
             - { name: config, mountPath: /etc/blumfeld/config, readOnly: true }
-            {{- $secrets := dict "cluster" (include "blumfeld.secret" .) "tls" .Values.tls.secret "users" .Values.users.secret }}
+            {{- $secrets := dict "cluster" (include "blumfeld.secret" .) "tls" .Values.tls.secret "users" .Values.users.secret "tier-ca" $tier.caSecret }}
             {{- range $name, $secret := $secrets }}{{ if $secret }}
             - { name: {{ $name }}, mountPath: /etc/blumfeld/{{ $name }}, readOnly: true }
             {{- end }}{{ end }}
