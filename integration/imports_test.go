@@ -269,6 +269,7 @@ var allowed = map[string][]string{
 	"cli/internal/clientfile": {"broker/config", "internal/atomicfile", "security/certs", "security/jaas", "security/sasl"},
 
 	"internal/bucket/buckettest": {"internal/bucket"},
+	"compat/tier":                {},
 }
 
 // everywhere lists the small packages that every package may import. Only tests and their tools need integration/wait.
@@ -282,6 +283,9 @@ var allowedInTests = map[string][]string{
 	"broker/internal/evidence": {"broker/internal/trail"},
 
 	"broker/internal/strays": {"logstore/vfs"},
+
+	"internal/bucket/s3": {"integration/memnet"},
+	"compat/tier":        {"compat/kafka", "integration/namespace", "integration/process", "internal/bucket/s3"},
 
 	"broker/balance": {"controller/liveness", "controller/store"},
 	"broker/join":    {"controller/store", "integration/memnet"},

@@ -31,7 +31,7 @@ type Store interface {
 	ReadAt(ctx context.Context, key string, p []byte, at int64) error
 	// List visits all objects below a folder, in no certain order. The folder is empty or ends with a slash.
 	List(ctx context.Context, folder string, visit func(Object) error) error
-	// Folders returns the names of the folders directly below a folder, without slashes.
+	// Folders returns the names of the folders directly below a folder, without slashes. Some stores also name folders that have become empty.
 	Folders(ctx context.Context, folder string) ([]string, error)
 	// Delete removes any number of objects. They need not exist.
 	Delete(ctx context.Context, keys ...string) error

@@ -97,7 +97,6 @@ func (c contract) names() {
 	c.remove("never/there")
 	c.remove("t/1/x", "never/there", "t/1/deep/er/y")
 	c.has("t/1/", nil)
-	c.hasFolders("t/", "10")
 	c.remove(slices.Collect(maps.Keys(all))...)
 }
 
