@@ -121,15 +121,17 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 			return err
 		}
 	}
-	start := l.logStart.Load()
+	start, committed := l.logStart.Load(), l.highWatermark.Load()
 	if err := l.beforeTruncation(min(offset, start)); err != nil {
 		return err
 	}
 	// Write the new log start to disk first. If the old start were still on disk after a crash, it could be above the new
 	// log end. Then the restarted broker would empty the log, and lose the records that were appended after the truncation.
 	l.logStart.Store(offset)
+	l.highWatermark.Store(min(committed, offset))
 	if err := cmp.Or(l.dir.save(l), l.exportStart()); err != nil {
 		l.logStart.Store(start)
+		l.highWatermark.Store(committed)
 		return err
 	}
 	return l.locked(func() error { return l.failedHalfway("truncate", l.startOver(offset, offset)) })
@@ -225,16 +227,18 @@ func (l *Log) beforeTruncation(offset int64) error {
 	// `offset`. A cleaning that is running now sets cleanedTo when it ends. truncatedTo is the upper limit for that
 	// value.
 	l.truncatedTo = min(l.truncatedTo, offset)
-	point, cleaned := l.recoveryPoint.Load(), l.cleanedTo.Load()
-	if point <= offset && cleaned <= offset {
+	point, cleaned, committed := l.recoveryPoint.Load(), l.cleanedTo.Load(), l.highWatermark.Load()
+	if point <= offset && cleaned <= offset && l.dir.record(l.tp).HighWatermark <= offset {
 		return nil
 	}
+	l.highWatermark.Store(min(committed, max(offset, l.logStart.Load()))) // or a restart would take the next records for committed
 	l.recoveryPoint.Store(min(point, offset))
 	l.cleanedTo.Store(min(cleaned, offset))
 	if err := l.dir.save(l); err != nil {
 		// The files may still have the old values. With the old values in memory, the next attempt writes the files.
 		l.recoveryPoint.Store(point)
 		l.cleanedTo.Store(cleaned)
+		l.highWatermark.Store(committed)
 		return err
 	}
 	return nil
