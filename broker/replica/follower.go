@@ -91,6 +91,10 @@ func (p *Partition) appendFetched(leaderEpoch int32, records []byte, highWaterma
 	}
 	if follow.IsObsolete(followersView(log), logStart, p.agrees(leaderEpoch, logStart)) {
 		defer p.waiters.notify(0)
+		if t := p.Tier(); t.HasRecords() && t.Start < logStart {
+			// Only a fetch below the leader's start brings the producers of the uploaded records.
+			return -1, cmp.Or(log.TruncateFullyAndStartAt(logStart-1), ErrComparing)
+		}
 		if err := log.TruncateFullyAndStartAt(logStart); err != nil {
 			return -1, err
 		}
@@ -254,10 +258,7 @@ func (p *Partition) restart(leaderEpoch int32, logStart int64, producers []byte)
 		return fmt.Errorf("partition %s-%d ends at offset %d, and the leader's log starts at offset %d, but the leader refuses to continue: %w",
 			p.topic, p.id, log.Offsets().LogEnd, logStart, kerr.OffsetOutOfRange)
 	}
-	if err := log.TruncateFullyAndStartAt(start); err != nil || producers == nil {
-		return err
-	}
-	return log.SetProducers(producers)
+	return startWith(log, start, producers)
 }
 
 // checkFollows returns nil if the replica follows a leader in this leader epoch. The caller holds `following`, so the

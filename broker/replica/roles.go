@@ -13,7 +13,11 @@ import (
 // that are open already. The recovery of one log can take minutes. If another broker fails in this time, this broker can already
 // lead the open partitions. If the cluster has only this broker, no leader can change. Then waitForLogs only waits.
 func (s *Set) waitForLogs(image *metadata.Image, opened <-chan struct{}) {
-	if s.opts.Newest == nil || len(image.Brokers()) < 2 {
+	var changes <-chan struct{}
+	if s.opts.Newest != nil {
+		_, changes = s.opts.Newest() // nil in a simulation, where time stands still during Apply
+	}
+	if changes == nil || len(image.Brokers()) < 2 {
 		<-opened
 		return
 	}

@@ -120,3 +120,11 @@ func (p *Partition) movedToTier(f *FetchParams, r FetchResult) (FetchResult, err
 func (p *Partition) RestartFromTier(leaderEpoch int32, logStart int64, producers []byte) error {
 	return p.restart(leaderEpoch, logStart, producers)
 }
+
+// startWith empties a log. No record can rebuild its producers, so they are flushed.
+func startWith(log *logstore.Log, start int64, producers []byte) error {
+	if err := log.TruncateFullyAndStartAt(start); err != nil || producers == nil {
+		return err
+	}
+	return cmp.Or(log.SetProducers(producers), log.Flush())
+}
