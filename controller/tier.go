@@ -26,12 +26,15 @@ func (c *Controller) MoveTier(ctx context.Context, topic [16]byte, partition, ep
 		}
 		next, err := edit(img.Tier(topic, partition))
 		cond, op := img.SetTier(topic, partition, next)
-		ops := []store.Op{op}
+		conds, ops := []store.Cond{cond, store.IfRevision(key, p.ModRevision)}, []store.Op{op}
+		if name := metadata.TopicKey(t.Name); !img.HasPointers(topic) { // a deletion that has not seen the tier must decide again
+			conds, ops = append(conds, store.IfRevision(name, t.ModRevision)), append(ops, store.Put(name, t.Encode()))
+		}
 		if nextEpoch > epoch {
 			p.LeaderEpoch, p.PartitionEpoch = nextEpoch, p.PartitionEpoch+1
 			ops = append(ops, store.Put(key, p.Encode()))
 		}
-		return []store.Cond{cond, store.IfRevision(key, p.ModRevision)}, ops, err
+		return conds, ops, err
 	})
 	if err == nil {
 		_, err = c.WaitRevision(ctx, rev)

@@ -44,10 +44,15 @@ func (i *Image) Tier(topic [16]byte, partition int32) tier.Pointer {
 	return tier.Pointer{}
 }
 
+// HasPointers reports whether a pointer of the topic was ever written.
+func (i *Image) HasPointers(topic [16]byte) bool {
+	_, has := i.tiers.counts.get(idShard(topic), topic)
+	return has
+}
+
 // Tiered reports whether a topic can have objects in the bucket.
 func (i *Image) Tiered(t *Topic) bool {
-	_, has := i.tiers.counts.get(idShard(t.ID), t.ID)
-	return has || strings.EqualFold(strings.TrimSpace(t.Configs["remote.storage.enable"]), "true")
+	return i.HasPointers(t.ID) || strings.EqualFold(strings.TrimSpace(t.Configs["remote.storage.enable"]), "true")
 }
 
 // TierOwner returns the cluster's claim to its objects.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"blumfeld/controller/metadata"
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/tier"
 )
@@ -38,14 +39,25 @@ func (t *term) adopt(ctx context.Context, v view) error {
 		return err
 	case refusal != nil:
 		return cmp.Or(t.borrow(ctx, v, m), refusal)
-	case intact && !v.at.Borrowed && m.Parent.Compare(v.at.Stamp) <= 0 && (v.LogStart <= v.at.Next() || m.End < v.at.End):
-		return t.exceed(ctx, v, highest, nil) // its writer did not get to move the pointer
+	case intact && !v.at.Borrowed && t.abandoned(v, m):
+		return t.exceed(ctx, v, highest, nil)
 	case m.Stamp.Generation > t.owner().Generation:
 		return tier.ErrTakenOver
 	}
 	t.o.Logger.Info("the bucket is ahead of the metadata, and its manifest is adopted", "topic", t.p.Topic(), "partition", t.p.ID(), "end", m.End)
 	// In the new leader epoch, the replica compares its log with the pointer.
 	return cmp.Or(t.swap(ctx, v.at.Stamp, t.epochAbove(highest), func(at tier.Pointer) tier.Pointer { return at.Adopt(m) }), errOvertaken)
+}
+
+// abandoned reports whether the writer of a higher manifest did not get to move the pointer. The direct successor of a pointer was perhaps
+// committed if the metadata has gone back: then the log starts too late, or the leader epochs have jumped.
+func (t *term) abandoned(v view, m *tier.Manifest) bool {
+	if c := m.Parent.Compare(v.at.Stamp); c != 0 || m.End < v.at.End {
+		return c <= 0
+	}
+	since := int64(t.epoch) - m.Stamp.LeaderEpoch
+	jumped := m.Stamp.Generation == t.owner().Generation && (since < 0 || since > metadata.EpochGap/2) // a take-over has seen all commits
+	return v.LogStart <= v.at.Next() && !jumped
 }
 
 func (t *term) epochAbove(s tier.Stamp) int32 { return max(t.epoch, int32(s.LeaderEpoch)) + 1 }
@@ -58,7 +70,7 @@ func (t *term) exceed(ctx context.Context, v view, s tier.Stamp, refusal error) 
 	case s.Generation > own.Generation:
 		return tier.ErrTakenOver
 	}
-	return cmp.Or(t.swap(ctx, v.at.Stamp, t.epochAbove(s), func(at tier.Pointer) tier.Pointer { return at }), errOvertaken)
+	return cmp.Or(t.swap(ctx, v.at.Stamp, t.epochAbove(s), unchanged), errOvertaken)
 }
 
 // borrow follows the manifests of the bucket's owner, which deletes the older ones. The end stays: this cluster has its own later records.

@@ -56,7 +56,7 @@ func (t *term) step(ctx context.Context) (more bool, err error) {
 		}
 		return false, t.sweep(ctx, v)
 	}
-	if !t.adopted.Load() {
+	if !t.adopted.Load() || v.at.Off {
 		if err := t.adopt(ctx, v); err != nil {
 			return false, err
 		}
@@ -87,6 +87,14 @@ func (t *term) fills(v view, sent int64) bool {
 
 // commit applies retention, uploads records, and moves the pointer to a new manifest. Unless `always`, it writes none that says nothing new.
 func (t *term) commit(ctx context.Context, v view, to int64, always bool) (moved bool, err error) {
+	// This write ends a move that could still arrive, so the highest manifest always continues the pointer. Before the first manifest, it
+	// tells a deletion of the topic that there are objects.
+	if t.unsure || v.at == (tier.Pointer{}) {
+		if err := t.swap(ctx, v.at.Stamp, t.epoch, unchanged); err != nil {
+			return false, err
+		}
+		t.unsure = false
+	}
 	m := &tier.Manifest{}
 	// Records leave the local log before their upload only if they are deleted, and then so are all older ones.
 	start := v.at.Start
@@ -122,6 +130,7 @@ func (t *term) commit(ctx context.Context, v view, to int64, always bool) (moved
 		return false, err
 	}
 	if err := t.swap(ctx, v.at.Stamp, t.epoch, func(at tier.Pointer) tier.Pointer { return at.To(m) }); err != nil {
+		t.unsure = true
 		return false, err
 	}
 	if v.at.Live() {

@@ -41,16 +41,14 @@ func (t *term) sweep(ctx context.Context, v view) error {
 		}
 	}
 	var manifests, others []string
-	highest, unknown, own := v.at.Stamp, "", t.stamp()
+	highest, unknown := v.at.Stamp, ""
 	if err := t.o.Bucket.List(ctx, string(t.folder), func(o bucket.Object) error {
 		switch s, kind, ok := t.folder.Parse(o.Key); {
 		case named[o.Key]:
-		case !ok || v.at.Off && s.Compare(v.at.Stamp) > 0 && !sameWriter(s, v.at.Stamp, own):
+		case !ok || v.at.Off && s.Compare(v.at.Stamp) > 0 && kind != tier.KindManifest:
 			unknown = max(unknown, o.Key)
-		case v.at.Live() && s.Compare(v.at.Stamp) > 0:
-			if s.Compare(highest) > 0 {
-				highest = s
-			}
+		case s.Compare(v.at.Stamp) > 0:
+			highest = higher(highest, s)
 		case kind == tier.KindManifest:
 			manifests = append(manifests, o.Key)
 		default:
@@ -61,7 +59,16 @@ func (t *term) sweep(ctx context.Context, v view) error {
 		return err
 	}
 	if highest != v.at.Stamp {
-		return t.renew(ctx, v, highest)
+		if v.at.Live() {
+			return t.renew(ctx, v, highest)
+		}
+		if m, err := t.folder.Manifest(ctx, t.o.Bucket, highest); err != nil {
+			return err
+		} else if len(m.Entries) == 0 && highest.Generation <= t.owner().Generation { // the tier was on for a moment
+			return t.switchOff(ctx, v, highest)
+		}
+		// The metadata has gone back, and this manifest can need older objects too.
+		manifests, others, unknown = nil, nil, t.folder.Key(highest, tier.KindManifest)
 	}
 	if len(manifests)+len(others) > 0 {
 		if err := t.checkOwner(ctx); err != nil {
@@ -79,10 +86,11 @@ func (t *term) sweep(ctx context.Context, v view) error {
 	return nil
 }
 
-// sameWriter reports whether this term has written both stamps. Its upload can overlap its switching off.
-func sameWriter(a, b, own tier.Stamp) bool {
-	a.Sequence, b.Sequence, own.Sequence = 0, 0, 0
-	return a == own && b == own
+func higher(a, b tier.Stamp) tier.Stamp {
+	if a.Compare(b) > 0 {
+		return a
+	}
+	return b
 }
 
 // renew moves the pointer above a stamp, so that the next sweep may delete its object.

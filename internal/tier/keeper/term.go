@@ -26,6 +26,7 @@ type term struct {
 	sweepAt    time.Time
 	sweepPause time.Duration
 	goal       goal
+	unsure     bool  // the outcome of the last commit is unknown
 	inherited  int64 // the records below this offset may have waited in earlier terms
 
 	// Keeper.mu guards these.
@@ -149,6 +150,8 @@ func (t *term) checkOwner(ctx context.Context) error {
 func (t *term) stamp() tier.Stamp {
 	return tier.Stamp{Generation: t.owner().Generation, LeaderEpoch: int64(t.epoch), BrokerEpoch: max(t.o.BrokerEpoch(), 0), Sequence: t.sequence.Add(1)}
 }
+
+func unchanged(at tier.Pointer) tier.Pointer { return at }
 
 // swap changes the pointer if it still has the stamp `from`, and gives the partition a leader epoch.
 func (t *term) swap(ctx context.Context, from tier.Stamp, epoch int32, edit func(tier.Pointer) tier.Pointer) error {

@@ -3,6 +3,7 @@ package keeper
 import (
 	"context"
 	"errors"
+	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -42,7 +43,7 @@ func (t *term) trim(ctx context.Context) error {
 	case !v.policy.Enabled && !v.at.Live():
 		return nil
 	case !v.policy.Enabled && v.policy.DeleteOnDisable:
-		return t.switchOff(ctx, v)
+		return t.switchOff(ctx, v, v.at.Stamp)
 	}
 	start := max(v.at.Start, v.expired())
 	if err := t.DeleteRecords(ctx, t.p, t.epoch, start); err != nil {
@@ -72,13 +73,10 @@ func (v view) expired() int64 {
 	return min(v.policy.Total.end(spans, v.LogEnd, v.now), v.HighWatermark)
 }
 
-// switchOff records that all objects are garbage.
-func (t *term) switchOff(ctx context.Context, v view) error {
-	stamp := t.stamp()
-	if stamp.Compare(v.at.Stamp) <= 0 {
-		stamp = v.at.Stamp
-		stamp.Sequence++
-	}
+// switchOff records that all objects are garbage: those up to a stamp, and all of this leader epoch, because an upload can be under way.
+func (t *term) switchOff(ctx context.Context, v view, upTo tier.Stamp) error {
+	stamp := higher(t.stamp(), upTo)
+	stamp.BrokerEpoch, stamp.Sequence = math.MaxInt64, 0
 	return t.swap(ctx, v.at.Stamp, t.epoch, func(at tier.Pointer) tier.Pointer {
 		return tier.Pointer{Stamp: stamp, Off: true, Start: max(at.Start, v.LogStart)}
 	})
