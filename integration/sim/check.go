@@ -30,6 +30,11 @@ type history struct {
 	// empty has the replicas that have lost their disks, until they join the ISR again. The value is the broker epoch before the loss.
 	empty map[int32]int64
 	state metadata.PartitionState
+
+	// Only tiered runs use these.
+	archive
+	timeline
+	aborter int64 // this producer aborts each transaction, so the outcome is known also if the marker is lost
 }
 
 // known is a committed batch.
@@ -52,15 +57,24 @@ func (h *history) committed(c *cluster, b batch.Batch, broker int32) {
 	if k.base > h.end && h.end > h.start {
 		c.fail("broker %d shows offset %d of %s as committed, but the records from offset %d on are missing", broker, k.base, c.name(h.at), h.end)
 	}
+	if k.base >= h.start && k.base < h.newest.End && !h.behind() && !contains(h.covered, k) {
+		c.fail("broker %d shows offset %d of %s as committed, but the bucket has other records there", broker, k.base, c.name(h.at))
+	}
 	h.batches = append(h.batches, k)
 	h.end = k.last + 1
 	if b.HasProducerID() && !b.IsControl() {
 		id := [2]int64{b.ProducerID(), int64(b.BaseSequence())}
-		if at, twice := h.offsets[id]; twice {
+		if at, twice := h.offsets[id]; twice && !h.mayRepeat(c, b, at) {
 			c.fail("sequence %d of producer %d is at offset %d and at offset %d of %s", id[1], id[0], at, k.base, c.name(h.at))
 		}
 		h.offsets[id] = k.base
 	}
+}
+
+// mayRepeat reports whether a leader need not know that a batch is at an offset, because total retention may have taken it. A transaction
+// begins at sequence 0 whenever its leader has forgotten the producer.
+func (h *history) mayRepeat(c *cluster, b batch.Batch, offset int64) bool {
+	return c.tiering != nil && (offset < h.start || b.IsTransactional())
 }
 
 // acknowledged checks that the current batch of a producer is committed. The producer calls it when it gets the acknowledgement. The promise
@@ -71,7 +85,7 @@ func (h *history) acknowledged(c *cluster, s *stream, base int64) {
 	}
 	if at, ok := h.offsets[[2]int64{s.id, int64(s.sequence)}]; !ok {
 		c.fail("broker %d acknowledges sequence %d of producer %d at offset %d of %s, but it is not committed", s.view.leader, s.sequence, s.id, base, c.name(s.at))
-	} else if at != base {
+	} else if at != base && !h.mayRepeat(c, s.batch, base) {
 		c.fail("broker %d acknowledges sequence %d of producer %d at offset %d of %s, but it is at offset %d", s.view.leader, s.sequence, s.id, base, c.name(s.at), at)
 	}
 }
@@ -90,6 +104,9 @@ func (c *cluster) touched(p *process) {
 	changed := false
 	for _, partition := range p.hosted() {
 		at := partition.place
+		if !c.histories[at].admit(p, partition) {
+			continue
+		}
 		s := p.seen[at]
 		if s == nil {
 			s = &seen{}
@@ -128,7 +145,7 @@ func (c *cluster) touched(p *process) {
 // that its broker has returned.
 func (c *cluster) mustHave(n *node, at place) bool {
 	h := c.histories[at]
-	return h != nil && !n.lossy && (slices.Contains(h.state.ISR, n.id) || slices.Contains(h.state.ELR, n.id))
+	return h != nil && h.trusts(n) && !n.lossy && (slices.Contains(h.state.ISR, n.id) || slices.Contains(h.state.ELR, n.id))
 }
 
 // compare reads committed records and compares them with the history.
@@ -175,7 +192,7 @@ func (c *cluster) checkHolders(at place) {
 				// make them differ. Then it truncates committed records and copies them again.
 				continue
 			}
-			if end, ok := c.node(id).end(at); ok && end < h.end && c.mustHave(c.node(id), at) {
+			if end, ok := c.node(id).end(at); ok && max(end, h.pointer.Next()) < h.end && c.mustHave(c.node(id), at) {
 				c.fail("broker %d may become the leader of %s, but its log ends at offset %d, and the records below offset %d are committed", id, c.name(at), end, h.end)
 			}
 		}
@@ -232,6 +249,11 @@ func (c *cluster) committed(rev int64) {
 			}
 		}
 	}
+	if c.tiering != nil {
+		for _, h := range c.living() {
+			h.checkPointer(c)
+		}
+	}
 	for _, n := range c.nodes {
 		c.sendMetadata(n)
 	}
@@ -240,7 +262,7 @@ func (c *cluster) committed(rev int64) {
 // change checks the next state of a partition.
 func (h *history) change(c *cluster, image *metadata.Image, next metadata.PartitionState) {
 	last := h.state
-	h.state = next
+	h.state, h.highest = next, max(h.highest, next.LeaderEpoch)
 	if leader, ok := h.leaders[next.LeaderEpoch]; ok && leader != next.Leader {
 		c.fail("%s has the leaders %d and %d in leader epoch %d", c.name(h.at), leader, next.Leader, next.LeaderEpoch)
 	}
@@ -262,7 +284,9 @@ func (h *history) change(c *cluster, image *metadata.Image, next metadata.Partit
 		}
 	}
 	forgotten := func(p metadata.PartitionState) bool { return len(p.ISR) == 0 && len(p.ELR) == 0 }
-	if forgotten(next) || next.Recovering && !last.Recovering || last.Replicas != nil && forgotten(last) {
+	if c.forced && !slices.Contains(last.ELR, next.Leader) {
+		h.rewind(c)
+	} else if forgotten(next) || next.Recovering && !last.Recovering || last.Replicas != nil && forgotten(last) {
 		h.lastResort(c, image, last, next)
 	}
 	for _, id := range next.ISR {
@@ -274,7 +298,7 @@ func (h *history) change(c *cluster, image *metadata.Image, next metadata.Partit
 
 // lastResort checks a change after which the metadata knows no replica that has all committed records. The controller may make the
 // change only if all replicas that had these records have restarted without a clean shutdown. Then it elects the longest log. If no replica
-// that it waits for still has all records, the cluster loses records. The run then ends without a failure.
+// that it waits for still has all records, the cluster loses records. The run then ends without a failure, unless it is tiered.
 //
 // A replica that has lost its disk must not become the leader, because other replicas may have records. See also needsUser. There is one
 // exception: until the new process of the broker has registered, the controller can still elect the broker because of its old
@@ -296,12 +320,16 @@ func (h *history) lastResort(c *cluster, image *metadata.Image, last, next metad
 		c.fail("%s: broker %d has lost its disk and becomes the leader, but other replicas may have records: %+v", c.name(h.at), next.Leader, next)
 		return
 	}
-	if end, ok := c.node(next.Leader).end(h.at); !ok || end < h.end || c.node(next.Leader).lossy {
+	if !h.trusts(c.node(next.Leader)) {
+		h.rewind(c)
+	} else if end, ok := c.node(next.Leader).end(h.at); !ok || end < h.end || c.node(next.Leader).lossy {
 		if c.onlyVictim != nil && slices.ContainsFunc(last.Crashed, func(id int32) bool { return id != c.onlyVictim.id && c.node(id).ends[h.at] >= h.end }) {
 			c.fail("%s: broker %d becomes the leader without all committed records, although one of %v has them", c.name(h.at), next.Leader, last.Crashed)
 		}
 		c.note("%s loses records: all replicas have restarted, and the last leader has lost its records", c.name(h.at))
-		c.done = true
+		if c.done = c.tiering == nil; !c.done {
+			h.rewind(c)
+		}
 	}
 }
 

@@ -14,10 +14,16 @@ import (
 // leader epoch than the epoch that it knows.
 type leaderView struct {
 	leader, epoch int32
+	rewinds       int // of the history
 }
+
+func unknownLeader() leaderView { return leaderView{leader: -1, epoch: -1} }
 
 // refresh asks any broker for the leader. It returns false if this broker does not know the partition.
 func (v *leaderView) refresh(c *cluster, at place) bool {
+	if rewinds := c.histories[at].rewinds; v.rewinds != rewinds { // the epochs can have gone back
+		*v = leaderView{-1, -1, rewinds}
+	}
 	n := c.nodes[c.rng.IntN(len(c.nodes))]
 	if n.process == nil || n.process.set.Image() == nil {
 		return true
@@ -44,11 +50,12 @@ type stream struct {
 	attempt  int
 	since    time.Duration // time of the first attempt of the current batch
 	acked    int           // number of acknowledged batches
+	last     int64         // offset of the last one
 }
 
 func (c *cluster) newStream(at place) *stream {
 	c.producerIDs++
-	s := &stream{c: c, at: at, id: c.producerIDs, view: leaderView{-1, -1}}
+	s := &stream{c: c, at: at, id: c.producerIDs, view: unknownLeader()}
 	s.next()
 	return s
 }
@@ -72,18 +79,24 @@ func (s *stream) next() {
 }
 
 func (s *stream) send() {
-	c := s.c
+	c, rewinds := s.c, s.view.rewinds
 	if !s.view.refresh(c, s.at) && c.deleted(s.at.topic) {
 		return
 	}
 	s.attempt++
+	if s.view.rewinds != rewinds { // earlier batches can be lost
+		c.producerIDs++
+		s.id, s.sequence = c.producerIDs, 0
+		s.next()
+		return
+	}
 	attempt := s.attempt
 	again := func() {
 		if s.attempt == attempt {
 			s.send()
 		}
 	}
-	if s.view.leader < 0 {
+	if s.view.leader < 0 || !c.histories[s.at].trusts(c.node(s.view.leader)) {
 		c.after(30*ms, again)
 		return
 	}
@@ -96,13 +109,17 @@ func (s *stream) send() {
 		if s.attempt != attempt {
 			return
 		}
+		if c.histories[s.at].outdated(s.view) {
+			c.after(20*ms, again)
+			return
+		}
 		p := response.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 		c.note("producer %d: broker %d answers sequence %d of %s: error %d, offset %d", s.id, s.view.leader, s.sequence, c.name(s.at), p.ErrorCode, p.BaseOffset)
 		switch err := kerr.ErrorForCode(p.ErrorCode); err {
 		case nil:
 			c.histories[s.at].acknowledged(c, s, p.BaseOffset)
 			s.sequence += s.batch.Count()
-			s.acked++
+			s.acked, s.last = s.acked+1, p.BaseOffset
 			s.attempt++
 			s.next()
 		case kerr.OutOfOrderSequenceNumber, kerr.UnknownProducerID, kerr.InvalidProducerEpoch, kerr.DuplicateSequenceNumber, kerr.InvalidRecord, kerr.CorruptMessage:
@@ -138,7 +155,7 @@ type reader struct {
 }
 
 func (c *cluster) newReader(at place) *reader {
-	r := &reader{c: c, at: at, view: leaderView{-1, -1}}
+	r := &reader{c: c, at: at, view: unknownLeader()}
 	r.next()
 	return r
 }
@@ -156,12 +173,7 @@ func (r *reader) fetch() {
 		r.next()
 		return
 	}
-	req := kmsg.NewPtrFetchRequest()
-	req.Version, req.SessionEpoch, req.MaxWaitMillis, req.MinBytes, req.MaxBytes = 17, -1, 100, 1, 1<<20
-	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.CurrentLeaderEpoch, p.PartitionMaxBytes = r.at.partition, r.offset, r.view.epoch, 1000
-	req.Topics = []kmsg.FetchRequestTopic{{TopicID: r.at.topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	c.call(clients, r.view.leader, req, func(response kmsg.Response) {
+	c.call(clients, r.view.leader, fetchRequest(r.at, r.offset, r.view.epoch), func(response kmsg.Response) {
 		if r.attempt != attempt {
 			return
 		}
@@ -176,6 +188,15 @@ func (r *reader) fetch() {
 			r.fetch()
 		}
 	})
+}
+
+func fetchRequest(at place, offset int64, epoch int32) *kmsg.FetchRequest {
+	req := kmsg.NewPtrFetchRequest()
+	req.Version, req.SessionEpoch, req.MaxWaitMillis, req.MinBytes, req.MaxBytes = 17, -1, 100, 1, 1<<20
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition, p.FetchOffset, p.CurrentLeaderEpoch, p.PartitionMaxBytes = at.partition, offset, epoch, 1000
+	req.Topics = []kmsg.FetchRequestTopic{{TopicID: at.topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	return req
 }
 
 // take checks the answer to a fetch.

@@ -32,7 +32,7 @@ func (c *cluster) newCompaction() *compaction {
 // record returns the next record of a producer. In a compacted topic, each key is in use for a few seconds. So no later record hides it if
 // a replica has a wrong value.
 func (c *cluster) record(producer int64, sequence int32) batch.Record {
-	r := batch.Record{Timestamp: 1_700_000_000_000 + c.now.Milliseconds(), Value: fmt.Appendf(nil, "%d:%d", producer, sequence)}
+	r := batch.Record{Timestamp: c.recordTime().UnixMilli(), Value: fmt.Appendf(nil, "%d:%d", producer, sequence)}
 	if c.compaction != nil {
 		r.Key = fmt.Appendf(nil, "key %d", c.now.Milliseconds()/500+c.rng.Int64N(6))
 		if c.rng.IntN(3) == 0 {
@@ -66,7 +66,7 @@ func (c *cluster) transact(at place, producers [2]int64) {
 			}
 		}
 		if state.CurrentTxnStartOffset >= 0 && c.rng.IntN(2) == 0 {
-			commit := state.CurrentTxnStartOffset%2 == 0 // a coordinator repeats a lost marker with the same outcome
+			commit := state.CurrentTxnStartOffset%2 == 0 && id != c.histories[at].aborter // a coordinator repeats a lost marker with the same outcome
 			a, err := partition.AppendMarker(replica.Marker{ProducerID: id, Commit: commit}, -1)
 			c.note("producer %d ends its transaction at offset %d of %s, commit %v: %v", id, a.BaseOffset, c.name(at), commit, err)
 			return

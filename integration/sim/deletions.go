@@ -21,6 +21,12 @@ func (c *cluster) deleteRecords(at place, view leaderView) {
 			offset = min(offset, base)
 		}
 	}
+	if c.tiering != nil {
+		offset -= c.rng.Int64N(2) * (offset - h.start) * 3 / 4 // leaves records in the bucket
+		if c.rng.IntN(2) == 0 {
+			offset = h.pointer.Start // the handler cannot wait for followers here, so only a repetition is acknowledged
+		}
+	}
 	// The request has no topic id, so it arrives at once. Later it could meet another topic of this name.
 	n := c.node(view.leader)
 	if offset <= 0 || n == nil || n.process == nil || n.process.hung > c.now || n.process.partition(at) == nil {
@@ -28,12 +34,13 @@ func (c *cluster) deleteRecords(at place, view leaderView) {
 	}
 	h.start = max(h.start, offset)
 	c.note("broker %d deletes the records of %s below offset %d", n.id, c.name(at), offset)
+	epoch := n.process.partition(at).State().LeaderEpoch
 	req := &kmsg.DeleteRecordsRequest{TimeoutMillis: c.rng.Int32N(200), Topics: []kmsg.DeleteRecordsRequestTopic{
 		{Topic: topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: at.partition, Offset: offset}}}}}
 	n.process.serve(req, func(response kmsg.Response) {
 		p := response.(*kmsg.DeleteRecordsResponse).Topics[0].Partitions[0]
 		c.note("broker %d answers the deletion in %s: error %d, low watermark %d", n.id, c.name(at), p.ErrorCode, p.LowWatermark)
-		if p.ErrorCode == 0 {
+		if p.ErrorCode == 0 && epoch >= h.floor {
 			h.gone = max(h.gone, p.LowWatermark)
 			c.checkHolders(at)
 		}

@@ -41,6 +41,20 @@
 // Some combinations of faults can lose records, in Kafka too: for example, all in-sync replicas lose their disks. The simulation avoids
 // such combinations, see safeWithout. If such a combination happens nevertheless, the run ends.
 //
+// # Tiered storage
+//
+// With [Options.Tiered] the brokers also run the real keeper, reader and janitor, on a bucket that is down, slow or full, and whose failed
+// writes arrive late. The user switches the tier off and on, elects unclean leaders, restores metadata, returns all machines to a snapshot, and
+// recovers from the loss of all disks. Such a run goes on after a loss of records, see [timeline]. Its further checks are:
+//
+//   - Each committed record that is neither deleted nor expired can be fetched, with its bytes and the outcome of its transaction.
+//   - Only committed records are uploaded, and replicas know their producers.
+//   - What a pointer has covered stays at its offset, and a recovery would find it at any time.
+//   - The pointer's manifest is complete, and no key gets two contents.
+//   - When the faults end, all stable records are uploaded, and no other object is left.
+//
+// No backup from before a deletion of the topic or a switch-off is restored, and the old cluster is dead at a take-over.
+//
 // # Which errors it finds
 //
 // The checks are built to find these errors within the 150 seeds of `make test`:

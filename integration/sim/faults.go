@@ -31,9 +31,29 @@ const (
 	Clock     Fault = "clock"    // the clock of the machine jumps, forwards or backwards
 )
 
-// Faults returns all kinds.
+// The kinds of faults that only tiered runs have.
+const (
+	StoreDown  Fault = "store-down"
+	StoreSlow  Fault = "store-slow"
+	StoreFull  Fault = "store-full"
+	StoreFlaky Fault = "store-flaky" // calls fail, and writes take effect at once, much later, or never
+	SwitchOff  Fault = "switch-off"  // the user switches the tier off, with deletion, and on again
+	Unclean    Fault = "unclean"     // the user elects a replica that lacks records
+	Restore    Fault = "restore"     // the metadata is replaced by a backup, with or without a take-over
+	RollBack   Fault = "roll-back"   // the metadata and all disks return to a snapshot
+	AllDisks   Fault = "all-disks"   // only the bucket is left, and a new cluster takes it over
+)
+
+// Faults returns the kinds that each run has.
 func Faults() []Fault {
 	return []Fault{Kill, PowerLoss, LostDisk, LostFiles, OldCopy, Stop, Away, Hang, Cut, FullDisk, Reassign, Delete, Clock, Sick}
+}
+
+func (o Options) faults() []Fault {
+	if !o.Tiered {
+		return Faults()
+	}
+	return append(Faults(), StoreDown, StoreSlow, StoreFull, StoreFlaky, StoreFlaky, SwitchOff, Unclean, Unclean, Restore, RollBack, AllDisks)
 }
 
 // disturb causes one fault after the other until the time `faultsUntil`.
@@ -48,7 +68,7 @@ func (c *cluster) disturb() {
 
 // strike causes a random fault on a node.
 func (c *cluster) strike(n *node) {
-	kind := Faults()[c.rng.IntN(len(Faults()))]
+	kind := c.faults[c.rng.IntN(len(c.faults))]
 	if p := n.process; p != nil && c.now < c.faultsUntil && !slices.Contains(c.without, kind) && (kind == Cut || p.ready) {
 		c.cause(kind, n)
 	}
@@ -130,6 +150,17 @@ func (c *cluster) cause(kind Fault, n *node) {
 		c.reassign(p)
 	case Delete:
 		c.deleteTopic(p)
+	case StoreDown, StoreSlow, StoreFull, StoreFlaky:
+		c.disturbStore(kind, n, 3*duration)
+	case SwitchOff:
+		c.tiering.on = false
+		c.after(min(duration, c.faultsUntil-c.now), func() { c.tiering.on = true })
+	case Unclean:
+		c.strand(n, c.sessionTimeout+duration)
+	case Restore, AllDisks:
+		c.restore(kind)
+	case RollBack:
+		c.rollBack()
 	case Clock:
 		// The clock is never behind the clocks of the producers: a broker refuses records from its future, as Kafka does.
 		before := n.jumped

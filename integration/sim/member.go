@@ -17,7 +17,7 @@ import (
 
 // join starts the controller, and lets package member register the broker and open its partitions.
 func (p *process) join(ctx context.Context) {
-	for p.controller.Start(ctx) != nil || p.images.load(ctx) != nil {
+	for p.controller.Start(ctx) != nil || p.images.load(ctx) != nil || p.claimLogs(ctx) != nil {
 		if !sleep(ctx, 100*ms) {
 			return
 		}

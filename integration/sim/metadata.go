@@ -19,7 +19,7 @@ const retryAfter = 300 * ms
 // After an error the request can still arrive.
 func (s connection) call(ctx context.Context, do func()) error {
 	t, c := taskOf(ctx), s.p.c
-	done, answered := false, false
+	done, answered, asked := false, false, c.store
 	err := t.wait(func(wake func()) {
 		var try func()
 		try = func() {
@@ -27,8 +27,8 @@ func (s connection) call(ctx context.Context, do func()) error {
 				return
 			}
 			c.deliver(s.p.node.id, quorum, func() {
-				if !done {
-					done = true
+				if !done && asked == c.store {
+					done, c.forced = true, t.forces
 					do()
 				}
 				c.deliver(quorum, s.p.node.id, func() {

@@ -38,6 +38,7 @@ type node struct {
 	lostLogs bool            // the node has ever lost more than unflushed records
 	copy     *vfs.Mem        // the disk at an earlier time
 	ends     map[place]int64 // the end of each log at the end of the last process
+	outage   outage
 }
 
 // process is a run of a broker. It has the real parts of a broker, connected as in package broker.
@@ -132,7 +133,7 @@ func (c *cluster) boot(n *node) {
 	p.dir, p.images = dir, &images{p: p}
 	p.inventory = inventory.Read(inventory.Options{NodeID: n.id, FS: n.disk, Dirs: []*logstore.Dir{dir}, NewID: c.incarnation, Logger: logger})
 	options := controller.Options{
-		NodeID: n.id, ClusterID: "simulated", DefaultReplicationFactor: 3, MinInsyncReplicas: c.minInsync,
+		NodeID: n.id, ClusterID: clusterID, DefaultReplicationFactor: 3, MinInsyncReplicas: c.minInsync,
 		Cluster: &controller.ClusterOptions{SessionTimeout: c.sessionTimeout, Rebalance: c.rebalance},
 		Images:  p.images, Now: p.now, Rand: c.rng, Logger: logger,
 	}
@@ -140,10 +141,14 @@ func (c *cluster) boot(n *node) {
 		options.DefaultReplicationFactor, options.Chosen = c.balancing.factor, func(string) (bool, bool) { return false, false }
 	}
 	p.controller = controller.New(connection{p}, options)
-	p.set = replica.NewSet(replica.SetOptions{
+	set := replica.SetOptions{
 		NodeID: n.id, Dirs: []*logstore.Dir{dir}, Settings: c.settings, RecoveryThreads: func(*metadata.Image) int { return 1 },
 		Opened: p.inventory.Opened, MaxLag: c.maxLag, Now: p.now, Logger: logger,
-	})
+	}
+	if c.tiering != nil {
+		p.readTier(&set)
+	}
+	p.set = replica.NewSet(set)
 	p.deps = &api.Deps{
 		NodeID: n.id, InterBrokerListener: listener, Controller: p.controller, Partitions: p.set,
 		Sessions: api.NewFetchSessions(100, p.now), FetchMaxBytes: 1 << 20, ResponseMaxBytes: api.DefaultResponseMaxBytes,
@@ -166,6 +171,9 @@ func (c *cluster) boot(n *node) {
 		if c.now < c.faultsUntil {
 			p.quota.SetRate(c.compaction.copyRate)
 		}
+	}
+	if c.tiering != nil {
+		p.keepTier(logger)
 	}
 	p.every(10*time.Second, func() {
 		p.set.Reopen()
@@ -297,6 +305,7 @@ func (p *process) partition(at place) *replica.Partition {
 func (c *cluster) settings(image *metadata.Image, t *metadata.Topic) replica.Settings {
 	log := logstore.DefaultConfig()
 	log.SegmentBytes, log.IndexIntervalBytes, log.FileDeleteDelayMs = c.segmentBytes, 300, 1000
+	log.Tiered = enabled(t)
 	if c.compaction != nil {
 		log.Compact, log.MinCleanableRatio, log.DeleteRetentionMs = true, 0.1, c.compaction.deleteRetention.Milliseconds()
 		log.SegmentBytes = 400 + c.segmentBytes/4

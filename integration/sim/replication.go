@@ -170,6 +170,10 @@ func (p *process) serve(req kmsg.Request, respond func(kmsg.Response)) {
 		respond(p.body(reply))
 		return
 	}
+	if _, deletes := req.(*kmsg.DeleteRecordsRequest); deletes && p.c.tiering != nil { // it waits for the metadata store
+		p.await(req, func() { p.start(time.Second, func(ctx context.Context) { respond(reply.Wait(ctx).Response) }) })
+		return
+	}
 	p.await(req, func() { respond(p.body(reply.Wait(ended()))) })
 }
 

@@ -23,6 +23,7 @@ type Options struct {
 	Trace   io.Writer // gets a line for each important step; nil: none
 	Without []Fault   // faults that do not happen
 	Balance bool      // the cluster moves replicas by itself
+	Tiered  bool      // the topic has tiered storage; not together with Balance
 }
 
 // Run simulates a cluster. It returns an error if the cluster breaks a promise. Runs with the same options have the same steps.
@@ -48,10 +49,12 @@ func Run(o Options) (err error) {
 // cluster is the whole simulated world.
 type cluster struct {
 	agenda
-	rng    *rand.Rand
-	trace  io.Writer
-	failed error
-	done   bool
+	rng     *rand.Rand
+	trace   io.Writer
+	failed  error
+	done    bool
+	running *task // nil between tasks
+	forced  bool  // a user has asked for the unclean election that is being checked
 
 	nodes  []*node
 	store  *store.Mem
@@ -65,9 +68,9 @@ type cluster struct {
 	quiet       bool // producers begin no further batch
 	producerIDs int64
 
-	without     []Fault
-	faultsUntil time.Duration
-	onlyVictim  *node // after killAll, the one node that has lost records; nil before
+	faults, without []Fault
+	faultsUntil     time.Duration
+	onlyVictim      *node // after killAll, the one node that has lost records; nil before
 
 	// The following values differ from seed to seed.
 	minInsync      int32
@@ -83,12 +86,13 @@ type cluster struct {
 	jobs           time.Duration
 	compaction     *compaction // nil: the topic is not compacted
 	balancing      *balancing  // nil without Options.Balance
+	tiering        *tiering    // nil without Options.Tiered
 }
 
 func newCluster(o Options) *cluster {
 	rng := rand.New(rand.NewPCG(o.Seed, 1))
 	c := &cluster{
-		rng: rng, trace: o.Trace, without: o.Without, store: store.NewMem(), cuts: make(map[route]bool),
+		rng: rng, trace: o.Trace, faults: o.faults(), without: o.Without, store: store.NewMem(), cuts: make(map[route]bool),
 		table: api.NewIndex(api.Table()), histories: make(map[place]*history),
 		faultsUntil: 20 * time.Second, minInsync: 1 + rng.Int32N(2), calm: time.Duration(200+rng.IntN(3000)) * ms,
 		pace: time.Duration(20+rng.IntN(200)) * ms, segmentBytes: 500 + rng.IntN(5000), sessionTimeout: time.Duration(500+rng.IntN(1500)) * ms,
@@ -98,7 +102,9 @@ func newCluster(o Options) *cluster {
 	if rng.IntN(2) == 0 {
 		c.loss = rng.Float64() / 50
 	}
-	if rng.IntN(2) == 0 {
+	if o.Tiered {
+		c.tiering = c.newTiering()
+	} else if rng.IntN(2) == 0 {
 		c.compaction = c.newCompaction()
 	}
 	if o.Balance {
@@ -119,6 +125,13 @@ func (c *cluster) fail(format string, args ...any) {
 	c.note("FAILED: "+format, args...)
 	if c.failed == nil {
 		c.failed = fmt.Errorf("after %.3f s: "+format, append([]any{c.now.Seconds()}, args...)...)
+	}
+}
+
+// must ends the run after an error.
+func (c *cluster) must(err error) {
+	if err != nil {
+		c.fail("%v", err)
 	}
 }
 
@@ -161,6 +174,9 @@ func (c *cluster) begin() {
 	}
 	for id := int32(1); id <= brokers; id++ {
 		n := &node{id: id, clock: time.Duration(c.rng.Int64N(int64(10 * time.Hour))), rate: 0.99 + c.rng.Float64()/50, ends: make(map[place]int64)}
+		if c.tiering != nil {
+			n.clock = 0 // markers with a later time would hold retention back
+		}
 		n.disk = vfs.NewMem(func() time.Time { return n.wall(c) })
 		c.nodes = append(c.nodes, n)
 		c.boot(n)
@@ -169,6 +185,9 @@ func (c *cluster) begin() {
 	c.after(time.Second, c.keepTopic)
 	c.after(2*time.Second, c.disturb)
 	c.after(c.faultsUntil, c.heal)
+	if c.tiering != nil {
+		c.operate()
+	}
 }
 
 // heal ends all faults. Soon all replicas must be in sync and have the same records.
@@ -191,7 +210,7 @@ func (c *cluster) heal() {
 		acked[i] = s.acked
 	}
 	limit := c.now + 30*time.Second
-	if c.balancing != nil {
+	if c.balancing != nil || c.tiering != nil {
 		limit += 2 * time.Minute
 	}
 	var check func()
@@ -207,7 +226,7 @@ func (c *cluster) heal() {
 			c.note("all replicas are in sync")
 			c.compareAll()
 			c.done = true
-		case c.now > limit && c.anyNeedsUser():
+		case c.now > limit && c.tiering == nil && c.anyNeedsUser():
 			c.note("the last leader of a partition has lost its disk, so the partition waits for a user")
 			c.done = true
 		case c.now > limit:
@@ -262,6 +281,9 @@ func (c *cluster) healthy(acked []int) error {
 				return fmt.Errorf("the log of %s on broker %d has the offsets %+v, want the high watermark and the log end at %d", c.name(p.place), n.id, at, c.histories[p.place].end)
 			}
 		}
+	}
+	if c.tiering != nil {
+		return c.tierSettled()
 	}
 	return nil
 }

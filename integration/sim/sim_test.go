@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"io"
@@ -19,19 +20,25 @@ import (
 var (
 	seedFlag    = flag.Uint64("seed", 0, "run only this seed; with -v the test prints all steps")
 	seedCount   = flag.Uint64("seeds", 0, "the number of random seeds; 0: a few fixed seeds")
+	firstFlag   = flag.Uint64("first", 0, "the first seed of -seeds; 0: a random one")
 	withoutFlag = flag.String("without", "", "kinds of faults that do not happen, with commas between them")
 )
 
 // TestCluster runs the simulation with many seeds.
-func TestCluster(t *testing.T) { runSeeds(t, false, fixedSeeds) }
+func TestCluster(t *testing.T) { runSeeds(t, Options{}, fixedSeeds) }
 
 // TestClusterThatBalances does the same with a cluster that grows, repairs and balances by itself.
-func TestClusterThatBalances(t *testing.T) { runSeeds(t, true, max(fixedSeeds/10, 2)) }
+func TestClusterThatBalances(t *testing.T) {
+	runSeeds(t, Options{Balance: true}, max(fixedSeeds/10, 2))
+}
 
-func runSeeds(t *testing.T, balance bool, fixed uint64) {
+// TestTieredCluster does the same with a tiered topic, and with the faults that only a bucket survives.
+func TestTieredCluster(t *testing.T) { runSeeds(t, Options{Tiered: true}, max(fixedSeeds/5, 2)) }
+
+func runSeeds(t *testing.T, o Options, fixed uint64) {
 	debug.SetGCPercent(1000) // a run needs little memory, and most of it only for a moment
 	if *seedFlag != 0 {
-		o := Options{Seed: *seedFlag, Balance: balance}
+		o.Seed = *seedFlag
 		for kind := range strings.SplitSeq(*withoutFlag, ",") {
 			o.Without = append(o.Without, Fault(kind))
 		}
@@ -45,7 +52,7 @@ func runSeeds(t *testing.T, balance bool, fixed uint64) {
 	}
 	first, count := uint64(1), fixed
 	if *seedCount > 0 {
-		first, count = rand.Uint64()>>16, *seedCount
+		first, count = cmp.Or(*firstFlag, rand.Uint64()>>16), *seedCount
 		t.Logf("the first seed is %d", first)
 	}
 	var next atomic.Uint64
@@ -54,8 +61,10 @@ func runSeeds(t *testing.T, balance bool, fixed uint64) {
 	for range runtime.GOMAXPROCS(0) {
 		running.Go(func() {
 			for i := next.Add(1) - 1; i < count && !failed.Load(); i = next.Add(1) - 1 {
-				if err := Run(Options{Seed: first + i, Balance: balance}); err != nil && !failed.Swap(true) {
-					report(t, Options{Seed: first + i, Balance: balance}, err)
+				o := o
+				o.Seed = first + i
+				if err := Run(o); err != nil && !failed.Swap(true) {
+					report(t, o, err)
 				}
 			}
 		})
@@ -67,8 +76,9 @@ func runSeeds(t *testing.T, balance bool, fixed uint64) {
 // failure does not need: it repeats the run without one kind after the other. If the run still
 // fails without a kind, all further runs leave out this kind.
 func report(t *testing.T, o Options, err error) {
-	for _, kind := range Faults() {
-		fewer := Options{Seed: o.Seed, Balance: o.Balance, Without: append(slices.Clip(o.Without), kind)}
+	for _, kind := range slices.Compact(o.faults()) {
+		fewer := o
+		fewer.Without = append(slices.Clip(o.Without), kind)
 		if e := Run(fewer); e != nil {
 			o, err = fewer, e
 		}
@@ -97,7 +107,7 @@ func TestSameSteps(t *testing.T) {
 	for seed := range uint64(repeatedSeeds) {
 		var first, second bytes.Buffer
 		for _, trace := range []io.Writer{&first, &second} {
-			if err := Run(Options{Seed: seed, Trace: trace, Balance: seed == 1}); err != nil {
+			if err := Run(Options{Seed: seed, Trace: trace, Balance: seed == 1, Tiered: seed%3 == 2}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -20,6 +20,7 @@ type task struct {
 	deadline time.Duration // 0: none
 	waits    int           // number of waits; a wake-up for an earlier wait has no effect
 	ended    bool
+	forces   bool // see cluster.forced
 }
 
 type taskKey struct{}
@@ -45,13 +46,22 @@ func (p *process) start(timeout time.Duration, do func(ctx context.Context)) {
 	t.stop = func() {
 		t.ended = true
 		cancel()
+		defer t.enter()()
 		stop()
 	}
 	p.tasks = append(p.tasks, t)
 	t.resume()
 }
 
+// enter makes t the running task until the result is called.
+func (t *task) enter() (leave func()) {
+	c, outer := t.p.c, t.p.c.running
+	c.running = t
+	return func() { c.running = outer }
+}
+
 func (t *task) resume() {
+	defer t.enter()()
 	if _, waits := t.run(); !waits && !t.ended {
 		t.stop()
 		t.p.tasks = slices.DeleteFunc(t.p.tasks, func(o *task) bool { return o == t })

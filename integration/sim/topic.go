@@ -2,10 +2,12 @@ package sim
 
 import (
 	"context"
+	"strconv"
 	"time"
 
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/tier"
 )
 
 // topic is the name of the only topic.
@@ -23,6 +25,9 @@ func (c *cluster) keepTopic() {
 		if c.balancing != nil {
 			t.Partitions, t.ReplicationFactor = 3, -1
 		}
+		if c.tiering != nil {
+			t.Configs[tierSwitch] = strconv.FormatBool(c.rng.IntN(4) > 0)
+		}
 		results, _ := p.controller.CreateTopics(ctx, []controller.NewTopic{t}, false)
 		c.note("broker %d creates the topic: %v", p.node.id, results[0].Err)
 	})
@@ -36,10 +41,18 @@ func (c *cluster) deleteTopic(p *process) {
 	})
 }
 
-// created starts a reader and two producers for a new partition. A compacted partition also gets transactions, and half of the others
-// get deletions.
+// created starts a reader and two producers for a new partition. A compacted or tiered partition also gets transactions. Half of those
+// that are not compacted get deletions.
 func (c *cluster) created(at place) {
-	c.newReader(at)
+	if c.tiering != nil {
+		c.newAuditor(at, 0)
+		c.newAuditor(at, 1)
+		c.producerIDs += 2
+		c.histories[at].aborter = c.producerIDs
+		c.transact(at, [2]int64{c.producerIDs - 1, c.producerIDs})
+	} else {
+		c.newReader(at)
+	}
 	for range 2 {
 		c.streams = append(c.streams, c.newStream(at))
 	}
@@ -47,7 +60,7 @@ func (c *cluster) created(at place) {
 		c.producerIDs += 2
 		c.transact(at, [2]int64{c.producerIDs - 1, c.producerIDs})
 	} else if c.rng.IntN(2) == 0 {
-		c.deleteRecords(at, leaderView{-1, -1})
+		c.deleteRecords(at, unknownLeader())
 	}
 }
 
@@ -56,6 +69,12 @@ func (c *cluster) forget(before, after *metadata.Image) {
 	for t := range before.Topics() {
 		if _, exists := after.TopicByID(t.ID); exists {
 			continue
+		}
+		if c.tiering != nil {
+			c.tiering.backup = nil                                            // see steady
+			if !before.Tiered(t) && c.histories[place{t.ID, 0}].rewinds > 0 { // older metadata has not known of its objects, so they stay
+				c.tiering.unknown = append(c.tiering.unknown, tier.TopicFolder(clusterID, metadata.FormatID(t.ID)))
+			}
 		}
 		for i := range t.Partitions {
 			c.histories[place{t.ID, int32(i)}].state = metadata.PartitionState{Leader: metadata.NoLeader}

@@ -1,0 +1,50 @@
+package sim
+
+import "slices"
+
+// timeline lets a tiered run go on after an event that may lose committed records. The history then begins again with the archive and the log
+// of the next leader.
+type timeline struct {
+	rewinds int
+	floor   int32          // leaders of lower epochs promise nothing
+	trusted map[int32]bool // the replicas that have led or copied a leader since then
+	seams   []int64        // a transaction that is open at such an offset can have lost its marker
+	highest int32          // of all leader epochs
+}
+
+// rewind ends the promises about all records that are not in the bucket.
+func (h *history) rewind(c *cluster) {
+	if h.rewinds > 0 && len(h.trusted) == 0 && h.floor == h.state.LeaderEpoch {
+		return
+	}
+	c.note("%s may lose records that are not uploaded", c.name(h.at))
+	h.rewinds, h.floor, h.trusted = h.rewinds+1, h.state.LeaderEpoch, make(map[int32]bool)
+	h.gone = min(h.gone, h.pointer.Start)
+}
+
+func (h *history) trusts(n *node) bool { return h.rewinds == 0 || h.trusted[n.id] }
+
+// outdated reports whether a client has sent its request before the last rewind, or to a leader from before.
+func (h *history) outdated(v leaderView) bool { return v.rewinds != h.rewinds || v.epoch < h.floor }
+
+// admit reports whether the checks apply to a replica. The first leader after a rewind decides what is left of the history.
+func (h *history) admit(p *process, partition hosted) bool {
+	if h.trusts(p.node) {
+		return true
+	}
+	epoch, ok := partition.Log().LatestEpoch()
+	s, at := partition.State(), partition.Log().Offsets()
+	leads := partition.CheckLeader(-1) == nil && s.LeaderEpoch >= h.floor
+	if !leads && (len(h.trusted) == 0 || !ok || epoch < h.floor || h.leaders[epoch] == p.node.id) {
+		return false
+	}
+	if len(h.trusted) == 0 {
+		p.c.note("%s continues with the log of broker %d: %+v", p.c.name(h.at), p.node.id, at)
+		h.batches = slices.Clone(h.covered[:len(h.covered)-len(since(h.covered, at.LogStart))])
+		h.end, h.seams = at.LogStart, append(h.seams, at.LogEnd)
+		clear(h.offsets)
+	}
+	h.trusted[p.node.id] = true
+	delete(p.seen, h.at)
+	return true
+}
