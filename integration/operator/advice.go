@@ -40,7 +40,7 @@ func (a *adviser) follow(s status) {
 	var best *command
 	var reason finding
 	for _, f := range s.Problems {
-		if f.Kind == "tier_taken_over" && len(s.Controllers) > 0 { // only the operator knows that the other cluster is gone
+		if strings.Contains(f.Remedy, "--take-over") && len(s.Controllers) > 0 { // only the operator knows that the other cluster is gone
 			f.Commands = append(f.Commands, command{Action: "run_stopped", Node: s.Controllers[0].ID, Args: []string{"recover", "--take-over"}})
 		}
 		for _, n := range a.members() { // only the operator knows this address

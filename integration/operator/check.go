@@ -122,8 +122,8 @@ func (w *world) audit(s status, r *reading) {
 	}))
 	var err error
 	w.Fates, err = w.load.audit(r.served, w.withUploads(disks), func(folder string) bool {
-		if id := remoteLog(folder).topicID(); strings.HasPrefix(folder, bucketFolder) {
-			return !slices.Contains(r.topicIDs, id) && strings.Contains(s.text, id)
+		if strings.HasPrefix(folder, bucketFolder) {
+			return s.keeps(remoteLog(folder))
 		}
 		if above := filepath.Base(filepath.Dir(folder)); strings.HasPrefix(above, "before-join-") {
 			return strings.Contains(told, above)

@@ -72,6 +72,13 @@ func (l *load) readPartition(ctx context.Context, r *reading, leader *kgo.Broker
 			return fmt.Errorf("an empty response: %v", kerr.ErrorForCode(resp.ErrorCode))
 		}
 		p := &resp.Topics[0].Partitions[0]
+		if p.ErrorCode == kerr.OffsetOutOfRange.Code && at == 0 { // the audit judges what a trim has removed
+			if at, err = earliest(ctx, leader, tp); err != nil {
+				return err
+			} else if at > 0 {
+				continue
+			}
+		}
 		all, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: at, KeepControlRecords: true}, p, kgo.DefaultDecompressor(), nil)
 		if all.Err != nil {
 			return all.Err
@@ -98,6 +105,17 @@ func (l *load) readPartition(ctx context.Context, r *reading, leader *kgo.Broker
 		}
 		at = next
 	}
+}
+
+func earliest(ctx context.Context, leader *kgo.Broker, tp txncheck.TP) (int64, error) {
+	req, p := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
+	p.Partition, p.Timestamp = tp.Partition, -2
+	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: tp.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
+	resp, err := req.RequestWith(ctx, leader)
+	if err != nil {
+		return 0, err
+	}
+	return resp.Topics[0].Partitions[0].Offset, kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
 func (l *load) entryOf(record *kgo.Record) txncheck.Entry {

@@ -82,7 +82,14 @@ func (c command) names(partition string) bool {
 
 // unfinished returns what the cluster has begun, and must finish by itself.
 func (s status) unfinished() []finding {
-	return filter(s.Notes, func(f finding) bool { return f.Kind == "moving" || f.Kind == "draining" })
+	return filter(s.Notes, func(f finding) bool { return f.Kind == "moving" || f.Kind == "draining" || f.Kind == "tier_failing" })
+}
+
+// keeps reports whether the status names a folder of the bucket as unknown.
+func (s status) keeps(l remoteLog) bool {
+	return slices.ContainsFunc(s.Notes, func(f finding) bool {
+		return f.Kind == "tier_unknown_objects" && strings.Contains(fmt.Sprint(f.Subjects), l.topicID())
+	})
 }
 
 func (s status) lists(id int) bool {

@@ -181,7 +181,7 @@ func (w *world) settle() {
 				if orphans := l.orphans(); len(orphans) > 0 {
 					return fmt.Errorf("law (e): orphans stay: %v", orphans)
 				}
-			} else if len(l.objects("*.*"))+len(l.objects("*/*")) > 0 && !(w.wentBack && strings.Contains(status().text, l.topicID())) {
+			} else if len(l.objects("*.*"))+len(l.objects("*/*")) > 0 && !(w.wentBack && status().keeps(l)) {
 				return fmt.Errorf("law (e): %s stays without its topic", l)
 			}
 		}
