@@ -35,6 +35,7 @@ func (n *node) addTier(deps *api.Deps, live *settings.Live) {
 			return ctx.Err()
 		},
 		Interval: config.Millis(config.RemoteLogManagerTaskIntervalMs.Of(n.Values)),
+		Rest:     func() { <-time.After(time.Millisecond) },
 		Copiers:  func() int { return config.RemoteLogManagerCopierThreadPoolSize.Of(live.Current()) },
 		Now:      n.Now, Logger: n.Logger,
 	})

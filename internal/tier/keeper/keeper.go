@@ -30,6 +30,7 @@ type Options struct {
 	Policy      func(*metadata.Image, *metadata.Topic) Policy
 	// Throttle waits until so many bytes may be uploaded. It can be nil.
 	Throttle func(ctx context.Context, bytes int) error
+	Rest     func()        // leaves the processor to requests for a moment; can be nil
 	Interval time.Duration // remote.log.manager.task.interval.ms
 	Copiers  func() int    // remote.log.manager.copier.thread.pool.size
 

@@ -36,8 +36,8 @@ func (t *term) upload(ctx context.Context, v view, m *tier.Manifest) (int64, err
 	if err != nil || records.Len() == 0 {
 		return 0, err
 	}
-	next := *m
-	e, err := describe(&next, records, int64(records.Len()))
+	next, body := *m, t.gently(v, records)
+	e, err := describe(&next, body, int64(records.Len()))
 	if err != nil {
 		return 0, fmt.Errorf("the local log is damaged at offset %d: %w", next.End, err)
 	}
@@ -58,7 +58,7 @@ func (t *term) upload(ctx context.Context, v view, m *tier.Manifest) (int64, err
 			return 0, err
 		}
 	}
-	if err := t.o.Bucket.Put(ctx, t.folder.Key(e.Stamp, tier.KindRecords), records, e.Bytes); err != nil {
+	if err := t.o.Bucket.Put(ctx, t.folder.Key(e.Stamp, tier.KindRecords), body, e.Bytes); err != nil {
 		return 0, err
 	}
 	if e.Aborted = len(aborted) > 0; e.Aborted {
