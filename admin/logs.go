@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -43,6 +44,9 @@ func (c *Client) ListOffsets(ctx context.Context, topics []*Topic, timestamp int
 				requests[p.Leader] = listoffsets.Add(in, t.Name, p.ID, timestamp)
 			}
 		}
+	}
+	for _, in := range requests { // a broker that waits for tiered storage must not seem to hang
+		in.(*kmsg.ListOffsetsRequest).TimeoutMillis = int32(min(c.timeout/2, time.Hour).Milliseconds())
 	}
 	found := make(map[Place]int64)
 	for _, out := range askEach[*kmsg.ListOffsetsResponse](ctx, c, requests) {

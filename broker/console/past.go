@@ -17,6 +17,8 @@ const (
 	// longer than pastStep. If it had to be longer than longestStep, the page has no charts.
 	maxLookups  = 2000
 	longestStep = 5 * pastStep
+	// After lookupTime a page gives up its charts, because each search can wait for tiered storage. The next visit continues.
+	lookupTime = pageTimeout * 3 / 10
 	// maxPastEnds is how many ends pastEnds remembers. They need about 1 MiB.
 	maxPastEnds = 10_000
 )
@@ -34,7 +36,7 @@ func (v *visit) past(ctx context.Context, topics []*topic) *past {
 	// In a large cluster, most partitions have no record of the last hour. Their end has not changed during this hour, so it needs no search.
 	// `active` has only the other partitions.
 	var active []*topic
-	partitions := 0
+	partitions, began := 0, time.Now()
 	begins := v.endsAt(ctx, topics, v.now.Truncate(longestStep).Add(-pastTime))
 	for _, t := range topics {
 		some := *t
@@ -66,6 +68,9 @@ func (v *visit) past(ctx context.Context, topics []*topic) *past {
 		}
 	}
 	for i, at := range h.times[:len(h.times)-1] {
+		if time.Since(began) >= lookupTime {
+			return nil
+		}
 		for of, end := range v.endsAt(ctx, active, at) {
 			if ends := h.ends[of]; ends != nil { // a broker could send partitions that nobody asked for
 				ends[i] = min(end, ends[i])

@@ -332,3 +332,16 @@ func TestOldRecordsInConsole(t *testing.T) {
 		}
 	})
 }
+
+// The charts look up times in each partition.
+func TestOldRecordsDoNotHoldUpTheOverview(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		o := withOldRecords(newSingleNode(t), 1, 1)
+		o.age(3)
+		o.bucket.Before(buckettest.Hang)
+		began := time.Now()
+		if _, page := o.readPage(0, "/console/"); time.Since(began) > 4*time.Second || !strings.Contains(page, "1 topic") || strings.Contains(page, "does not answer") {
+			t.Errorf("after %v:\n%s", time.Since(began), page)
+		}
+	})
+}
