@@ -29,11 +29,12 @@ type refusal struct {
 	retryAfter time.Duration
 }
 
-func readRefusal(answer *http.Response) error {
+func readRefusal(answer *http.Response, ofObject bool) error {
 	r := &refusal{status: answer.StatusCode}
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, 64<<10))
 	xml.Unmarshal(text, r) // a proxy sends no XML; then the status must do
 	switch {
+	case !ofObject:
 	case r.status == http.StatusNotFound && r.Code == "NoSuchKey": // any other 404 says nothing about the object
 		return lasting{bucket.ErrNotFound}
 	case r.status == http.StatusRequestedRangeNotSatisfiable:
@@ -74,6 +75,8 @@ func (r *refusal) Error() string {
 	switch {
 	case r.is("NoSuchBucket"):
 		text = "create the bucket, or correct --tier"
+	case r.is("NoSuchKey"):
+		text = "the store takes the bucket for an object: remove its name from blumfeld.tier.endpoint"
 	case r.is("InvalidAccessKeyId"):
 		text = "the store does not know the access key"
 	case r.is("SignatureDoesNotMatch"):

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"blumfeld/internal/backoff"
@@ -93,7 +94,8 @@ func (s *Store) attempt(ctx context.Context, in *session, region string, r reque
 		return err
 	}
 	u, patience := s.locate(in.endpoint, region, r), otherPatience
-	if r.method == http.MethodGet && r.query == nil {
+	downloads := r.method == http.MethodGet && r.query == nil
+	if downloads {
 		patience = downloadPatience
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -126,9 +128,12 @@ func (s *Store) attempt(ctx context.Context, in *session, region string, r reque
 	}
 	defer answer.Body.Close()
 	answer.Body = watched{answer.Body, watch, patience}
-	if answer.StatusCode/100 != 2 {
-		err = readRefusal(answer)
-	} else if r.read != nil {
+	switch {
+	case answer.StatusCode/100 != 2:
+		err = readRefusal(answer, r.query == nil)
+	case downloads && strings.HasPrefix(answer.Header.Get("Content-Type"), "text/html"): // or each object would seem to exist, and to be damaged
+		err = lasting{fmt.Errorf("%s answers with a web page: %s", u.Host, notS3)}
+	case r.read != nil:
 		err = r.read(answer)
 	}
 	if refused, ok := errors.AsType[*refusal](err); ok {

@@ -155,6 +155,8 @@ func (in *session) keys(ctx context.Context) (aws.Credentials, error) {
 		err = fmt.Errorf("%w: credential_process has failed, or its output is invalid", errNoCredentials)
 	case err != nil:
 		err = fmt.Errorf("%w: %s", errNoCredentials, clean(err.Error(), keys))
+	case strings.ContainsAny(keys.AccessKeyID+keys.SecretAccessKey+keys.SessionToken, "\r\n"): // as in a Secret that was made with echo
+		err = fmt.Errorf("%w: the access key, its secret or the session token contains a line break", errNoCredentials)
 	}
 	return keys, err
 }

@@ -96,6 +96,12 @@ func TestErrorsOfTheChainHideCredentials(t *testing.T) {
 	}
 }
 
+func TestKeyWithLineBreak(t *testing.T) {
+	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"} {
+		inSite(t, func(_ *testing.T, s *site) { s.expect(s.get(), "line break") }, name+"=made-up\n")
+	}
+}
+
 func TestOwnAuthority(t *testing.T) {
 	fake := &buckettest.S3{Bucket: "b", Store: new(buckettest.Mem)}
 	server := httptest.NewUnstartedServer(fake)
