@@ -102,7 +102,7 @@ func listOffsets(_ context.Context, d *Deps, r *Request) Reply {
 			}
 			j := len(out.Topics[i].Partitions)
 			out.Topics[i].Partitions = append(out.Topics[i].Partitions, kmsg.NewListOffsetsResponseTopicPartition())
-			waiting.try(d, t.Topic, p.Partition, func() bool {
+			waiting.try(d, t.Topic, p.Partition, func(onlyLocal bool) bool {
 				o := &out.Topics[i].Partitions[j]
 				o.Partition = p.Partition
 				found, err := unlisted, error(nil)
@@ -114,7 +114,7 @@ func listOffsets(_ context.Context, d *Deps, r *Request) Reply {
 				case n > 1:
 					err = kerr.InvalidRequest
 				default:
-					found, err = listOffset(d, r.Version, in, t.Topic, p)
+					found, err = listOffset(d, r.Version, in, t.Topic, p, onlyLocal)
 				}
 				o.Offset, o.Timestamp, o.LeaderEpoch = found.offset, found.timestamp, found.epoch
 				o.ErrorCode = code(err)
@@ -144,7 +144,7 @@ var unlisted = listed{-1, -1, -1}
 
 // listOffset returns the offset for one partition. If no offset is found, it returns -1
 // and no error.
-func listOffset(d *Deps, version int16, in *kmsg.ListOffsetsRequest, topic string, ask kmsg.ListOffsetsRequestTopicPartition) (listed, error) {
+func listOffset(d *Deps, version int16, in *kmsg.ListOffsetsRequest, topic string, ask kmsg.ListOffsetsRequestTopicPartition, onlyLocal bool) (listed, error) {
 	if since, ok := listableSince(ask.Timestamp); !ok || version < since {
 		return unlisted, kerr.UnsupportedVersion
 	}
@@ -158,7 +158,7 @@ func listOffset(d *Deps, version int16, in *kmsg.ListOffsetsRequest, topic strin
 	}
 	found := unlisted
 	err = read(p, ask.CurrentLeaderEpoch, func(leaderEpoch int32) (err error) {
-		found, err = lookUp(p, leaderEpoch, visibleEnd(p, in), ask.Timestamp)
+		found, err = lookUp(p, leaderEpoch, visibleEnd(p, in), ask.Timestamp, onlyLocal)
 		return err
 	})
 	if err != nil {
@@ -192,7 +192,7 @@ func visibleEnd(p *replica.Partition, in *kmsg.ListOffsetsRequest) visible {
 	return v
 }
 
-func lookUp(p *replica.Partition, leaderEpoch int32, v visible, timestamp int64) (listed, error) {
+func lookUp(p *replica.Partition, leaderEpoch int32, v visible, timestamp int64, onlyLocal bool) (listed, error) {
 	log := p.Log()
 	at := func(offset int64) (listed, error) { return listed{offset, -1, p.EpochAt(offset)}, nil }
 	switch timestamp {
@@ -216,10 +216,10 @@ func lookUp(p *replica.Partition, leaderEpoch int32, v visible, timestamp int64)
 		}
 		return unlisted, nil
 	case maxTimestamp:
-		t, ok, err := p.Newest()
+		t, ok, err := p.Newest(onlyLocal)
 		return v.limit(listed{t.Offset, t.Timestamp, t.LeaderEpoch}, ok, err)
 	}
-	t, ok, err := p.FirstAt(timestamp)
+	t, ok, err := p.FirstAt(timestamp, onlyLocal)
 	return v.limit(listed{t.Offset, t.Timestamp, t.LeaderEpoch}, ok, err)
 }
 

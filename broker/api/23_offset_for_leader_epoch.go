@@ -36,7 +36,7 @@ func offsetForLeaderEpoch(_ context.Context, d *Deps, r *Request) Reply {
 		for i, ask := range t.Partitions {
 			o := &topic.Partitions[i]
 			o.Partition = ask.Partition
-			waiting.try(d, t.Topic, ask.Partition, func() bool {
+			waiting.try(d, t.Topic, ask.Partition, func(bool) bool { // the epochs need no records
 				end, final, err := replica.EpochEnd{}, true, denied
 				if err == nil {
 					end, final, err = endOfEpoch(d, t.Topic, ask)

@@ -151,7 +151,7 @@ func (d *Deps) endOffset(ctx context.Context, topic string, partition int32) (in
 	}
 	leader := t.Partitions[partition].Leader
 	if d.AskLeader == nil || leader == d.NodeID {
-		found, err := listOffset(d, in.Version, in, topic, in.Topics[0].Partitions[0])
+		found, err := listOffset(d, in.Version, in, topic, in.Topics[0].Partitions[0], true)
 		return found.offset, err
 	}
 	out, err := d.AskLeader(ctx, leader, in)

@@ -53,15 +53,19 @@ func (o *fetchOp) refusePending() {
 	}
 }
 
-// lookups are the parts of a response that wait for downloads.
+// lookups are the parts of a response that wait for downloads. Only the first [replica.MaxPending] start any, or all consumers of old records
+// would wait behind one request for many partitions, even after its timeout.
 type lookups struct {
 	partitions []*replica.Partition
-	open       []func() (done bool)
+	open       []lookup
 }
 
-// try calls a function that fills in the answer for a partition, and keeps it if this answer is not final.
-func (l *lookups) try(d *Deps, topic string, partition int32, fill func() (done bool)) {
-	if fill() {
+// lookup fills in the answer for a partition, and reports whether it is final.
+type lookup func(onlyLocal bool) (done bool)
+
+// try calls a lookup, and keeps it if it is not done.
+func (l *lookups) try(d *Deps, topic string, partition int32, fill lookup) {
+	if fill(len(l.open) >= replica.MaxPending) {
 		return
 	}
 	if p, err := d.Partitions.Get(topic, partition); err == nil {
@@ -78,7 +82,14 @@ func (l *lookups) answer(out kmsg.Response, timeout func() time.Duration) Reply 
 		ctx, cancel := context.WithTimeout(ctx, timeout())
 		defer cancel()
 		_ = replica.Await(ctx, func() bool {
-			l.open = slices.DeleteFunc(l.open, func(fill func() bool) bool { return fill() })
+			pending := 0
+			l.open = slices.DeleteFunc(l.open, func(fill lookup) bool {
+				done := pending < replica.MaxPending && fill(false)
+				if !done {
+					pending++
+				}
+				return done
+			})
 			return len(l.open) == 0
 		}, l.partitions...)
 		return answer(out)

@@ -6,13 +6,17 @@ import (
 	"blumfeld/logstore"
 )
 
-// These lookups are those of the log, over both tiers. They ask the bucket only if the pointer leaves the answer open.
+// These lookups are those of the log, over both tiers. They ask the bucket only if the pointer leaves the answer open. With `onlyLocal`
+// they then return ErrDownloading, and start no download.
 
 // FirstAt returns the first record with this timestamp or a later one. It can return ErrDownloading.
-func (p *Partition) FirstAt(ms int64) (found logstore.TimestampOffset, ok bool, err error) {
+func (p *Partition) FirstAt(ms int64, onlyLocal bool) (found logstore.TimestampOffset, ok bool, err error) {
 	for {
 		a, remote := p.archive(p.Log().Offsets().LogStart)
 		if remote && a.Time >= ms {
+			if onlyLocal {
+				return found, false, ErrDownloading
+			}
 			if found, ok, err = p.remote.FirstAt(a, ms); ok || err != nil {
 				return found, ok, err
 			}
@@ -28,18 +32,21 @@ func (p *Partition) FirstAt(ms int64) (found logstore.TimestampOffset, ok bool, 
 
 // OffsetForTimestamp is FirstAt, and waits for tiered storage.
 func (p *Partition) OffsetForTimestamp(ctx context.Context, ms int64) (found logstore.TimestampOffset, ok bool, err error) {
-	if ended := Await(ctx, func() bool { found, ok, err = p.FirstAt(ms); return err != ErrDownloading }, p); ended != nil {
+	if ended := Await(ctx, func() bool { found, ok, err = p.FirstAt(ms, false); return err != ErrDownloading }, p); ended != nil {
 		return found, false, ended
 	}
 	return found, ok, err
 }
 
 // Newest returns the first record with the largest timestamp. It can return ErrDownloading.
-func (p *Partition) Newest() (found logstore.TimestampOffset, ok bool, err error) {
+func (p *Partition) Newest(onlyLocal bool) (found logstore.TimestampOffset, ok bool, err error) {
 	found, ok, err = p.Log().MaxTimestampOffset()
 	a, remote := p.archive(p.Log().Offsets().LogStart)
 	if err != nil || !remote || ok && found.Timestamp > a.Time {
 		return found, ok, err
+	}
+	if onlyLocal {
+		return found, false, ErrDownloading
 	}
 	largest, err := p.remote.LargestTime(a)
 	if err != nil || largest < 0 || ok && found.Timestamp > largest {

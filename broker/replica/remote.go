@@ -11,7 +11,7 @@ import (
 	"blumfeld/logstore"
 )
 
-// MaxPending is the number of partitions for which one fetch waits. So a consumer of many partitions does not fill the cache with more
+// MaxPending is the number of partitions for which one request waits. So a consumer of many partitions does not fill the cache with more
 // than it takes. The others get their turn as they do with max.bytes.
 const MaxPending = 32
 

@@ -63,7 +63,7 @@ func (s *site) answers() (all []string) {
 	for ms := range int64(52) {
 		add(s.p.OffsetForTimestamp(ctx, time.Now().UnixMilli()+ms))
 	}
-	add(s.p.Newest())
+	add(s.p.Newest(false))
 	for epoch := range s.p.State().LeaderEpoch + 2 {
 		add(s.p.EndOfEpoch(epoch))
 		if f := from(3, 1); epoch <= s.p.State().LeaderEpoch {
