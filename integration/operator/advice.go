@@ -181,6 +181,11 @@ func (a *adviser) carryOut(f finding, c command) {
 		}
 		a.stopAll(n)
 		_, err = a.runOn(n, a.asOwner(n, c.Args...)...)
+		if err != nil && slices.Contains(c.Args, "--take-over") && strings.Contains(err.Error(), "again with --replace") {
+			a.halt()
+			c.StopAll = true
+			_, err = a.runOn(n, append(c.Args, "--replace")...)
+		}
 		switch {
 		case err != nil || !c.StopAll:
 			_ = a.start(n)
