@@ -3,6 +3,7 @@ package operator
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"blumfeld/integration/txncheck"
 )
@@ -21,11 +22,28 @@ func (d doubts) judge(h *txncheck.History) error {
 		switch {
 		case err == nil && txn < d.parts && (a.Kind == txncheck.Torn || a.Kind == txncheck.LostWrite):
 		case err == nil && txn < d.markers && a.Kind == txncheck.AbortedRead && lacksMarker(h, txn):
+		case d.cutInBucket(h, a):
 		default:
 			return fmt.Errorf("law (c): %v", a)
 		}
 	}
 	return nil
+}
+
+// cutInBucket explains a record whose marker was not uploaded with it. The bucket has the decision, so readers must still see the right outcome.
+func (d doubts) cutInBucket(h *txncheck.History, a txncheck.Anomaly) bool {
+	var txn int
+	_, rest, _ := strings.Cut(a.Text, " of transaction ")
+	if _, err := fmt.Sscan(rest, &txn); err != nil || txn < 0 || txn >= d.markers || !lacksMarker(h, txn) {
+		return false
+	}
+	switch a.Kind {
+	case txncheck.IntermediateRead, txncheck.AbortedRead:
+		return h.Txns[txn].Outcome != txncheck.Aborted
+	case txncheck.Skipped:
+		return h.Txns[txn].Outcome != txncheck.Committed
+	}
+	return false
 }
 
 // lacksMarker relies on the load, whose transactions follow each other, with one record in each partition.

@@ -90,3 +90,22 @@ func TestDoubts(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordWithoutItsMarker(t *testing.T) {
+	var tp txncheck.TP
+	writes, records := []txncheck.Write{{To: tp}}, []txncheck.Record{{}, {Offset: 1, Txn: 1}}
+	for _, outcome := range []txncheck.Outcome{txncheck.Committed, txncheck.Aborted} {
+		h := &txncheck.History{
+			Txns: []txncheck.Txn{{Writes: writes, Outcome: outcome}, {Writes: writes, Outcome: txncheck.Committed}},
+			Log: map[txncheck.TP][]txncheck.Entry{tp: {{Record: records[0], ProducerID: 7, Transactional: true}, {Record: records[1], Transactional: true},
+				{Record: txncheck.Record{Offset: 2}, Control: txncheck.CommitMarker}}},
+			Visible: map[txncheck.TP][]txncheck.Record{tp: records},
+			Ends:    map[txncheck.TP]txncheck.End{tp: {LastStable: 3, HighWatermark: 3}},
+		}
+		for markers := range 2 {
+			if err := (doubts{markers: markers}).judge(h); (err == nil) != (markers == 1 && outcome == txncheck.Committed) {
+				t.Errorf("%v, with doubts about %d markers: %v", outcome, markers, err)
+			}
+		}
+	}
+}
