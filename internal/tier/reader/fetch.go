@@ -88,7 +88,7 @@ func (v *view) readAhead(from int64, chunks int, f *replica.FetchParams) {
 	var next *item
 	seen, ready := 0, 0
 	for p, err := range v.pieces(from, skipNone) {
-		if err != nil {
+		if err != nil || seen == chunks { // one step too far, so that a page arrives before its first chunk is due
 			break
 		}
 		it, _, err := v.get(p.object)
@@ -101,9 +101,6 @@ func (v *view) readAhead(from int64, chunks int, f *replica.FetchParams) {
 		}
 		if seen++; seen == 1 {
 			next = it
-		}
-		if seen == chunks {
-			break
 		}
 	}
 	if ready > 1 && ready >= seen-1 { // the reader is slower than the store

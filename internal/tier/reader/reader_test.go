@@ -99,6 +99,45 @@ func TestAnswersAreThoseOfTheLocalLog(t *testing.T) {
 	}
 }
 
+// An open transaction keeps the markers of two others out of the bucket. Then the log is lost, and the producer that has aborted commits.
+func TestMarkersThatWereNeverUploaded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 0, 2, Options{})
+		begin := func(id int64) {
+			b := batch.NewBuilder()
+			b.ProducerID, b.ProducerEpoch, b.BaseSequence, b.Transactional = id, 0, 0, true
+			v, _, err := s.p.BeginVerification(id, 0, 0, false)
+			s.must(err)
+			_, err = s.p.Append(b.Add(batch.Record{Timestamp: time.Now().UnixMilli()}).Build(), 1, v)
+			s.must(err)
+		}
+		end := func(id int64, commit bool) {
+			_, err := s.p.AppendMarker(replica.Marker{ProducerID: id, Commit: commit}, -1)
+			s.must(err)
+		}
+		begin(1)
+		begin(2)
+		begin(3)
+		end(1, false)
+		end(2, true)
+		s.upload(0)
+		s.must(s.p.Log().TruncateFullyAndStartAt(0))
+		s.point(s.p.Tier(), 1)
+		begin(1)
+		end(1, true)
+		for _, local := range []int64{2, 4} {
+			s.upload(local)
+			for offset, want := range map[int64]string{0: "2 [{1 0}]", 2: "4 []"} {
+				r, err := s.p.Read(t.Context(), from(offset, 1<<20))
+				if got := fmt.Sprint(r.Slice.End(), r.Slice.Aborted); err != nil || got != want {
+					t.Errorf("local start %d, offset %d: the end and the aborted are %s, want %s; %v", local, offset, got, want, err)
+				}
+				r.Slice.Release()
+			}
+		}
+	})
+}
+
 func TestBadObjectIsNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rechecks := 0
