@@ -3,12 +3,20 @@
 package tier
 
 import (
+	"bytes"
+	"compress/gzip"
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -164,7 +172,6 @@ func testLife(t *testing.T, server *storeServer) {
 			}
 			return nil
 		}))
-		slices.Sort(keys)
 		return keys
 	}
 	step := func(name string, do func(*testing.T)) {
@@ -172,7 +179,17 @@ func testLife(t *testing.T, server *storeServer) {
 			t.FailNow()
 		}
 	}
-	n, heir := newTierNode(t, "s3://"+bucketName+"/"+prefix), newTierNode(t, "s3://"+bucketName+"/"+prefix)
+	// A list cannot tell what the heir has written, because an upload of the stopped original can still land.
+	var heirWrites atomic.Int32
+	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme, r.Out.URL.Host, _ = strings.Cut(endpoint, "://")
+		if r.In.Method != http.MethodGet {
+			heirWrites.Add(1)
+		}
+	}})
+	t.Cleanup(proxy.Close)
+	const url = "s3://" + bucketName + "/" + prefix
+	n, heir := newTierNode(t, url), newTierNode(t, url, "blumfeld.tier.endpoint="+proxy.URL)
 	succeed(t, n.Form(t.Context()))
 
 	step("retention", func(t *testing.T) {
@@ -240,20 +257,26 @@ func testLife(t *testing.T, server *storeServer) {
 		expectNoKeys(t, "the log or trace", n.Processes[0].Stdout()+n.Processes[0].Stderr())
 		for _, key := range objects(t, "") {
 			data, err := store.Get(t.Context(), key, 64<<20)
+			if errors.Is(err, bucket.ErrNotFound) { // the last deletion has landed late
+				continue
+			}
 			succeed(t, err)
+			if packed, err := gzip.NewReader(bytes.NewReader(data)); err == nil {
+				data, err = io.ReadAll(packed)
+				succeed(t, err)
+			}
 			expectNoKeys(t, key, string(data))
 		}
 	})
 	step("recover", func(t *testing.T) {
-		before := objects(t, "")
 		if out := heir.command(t, "recover"); !strings.Contains(out, "events: complete up to 2") || strings.Contains(out, "doomed") {
 			t.Errorf("recover says:\n%s", out)
 		}
 		succeed(t, heir.Form(t.Context()))
 		heir.expectRecords(t, kgo.ReadCommitted(), committed)
 		succeed(t, heir.Stop(0))
-		if after := objects(t, ""); !slices.Equal(before, after) {
-			t.Errorf("a drill has changed the bucket from %q to %q", before, after)
+		if writes := heirWrites.Load(); writes > 0 {
+			t.Errorf("a drill has written to the bucket %d times", writes)
 		}
 	})
 	step("take-over", func(t *testing.T) {

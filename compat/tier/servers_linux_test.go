@@ -44,17 +44,18 @@ func TestSeaweedFS(t *testing.T) {
 			buckettest.AccessKeyID, buckettest.SecretAccessKey), 0o600))
 		return []string{
 			"weed", "server", "-dir=" + dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-master.volumeSizeLimitMB=64", "-volume.max=50",
-			"-s3", "-s3.port=9000", "-s3.port.iceberg=0", "-s3.config=s3.json", "-s3.localSocket=" + dir + "/s3.sock", "-filer.localSocket=" + dir + "/filer.sock",
+			"-s3", "-s3.port=9000", "-s3.port.iceberg=0", "-s3.config=s3.json",
 		}
 	})
 }
 
 func testServer(t *testing.T, command func(dir string) []string) {
-	if !namespace.Rerun(t, syscall.CLONE_NEWNET) {
+	if !namespace.Rerun(t, syscall.CLONE_NEWNET|syscall.CLONE_NEWNS) {
 		return
 	}
 	_, err := namespace.NewNetwork(0)
 	succeed(t, err)
+	ownTmp(t)
 	s := &storeServer{dir: t.TempDir()}
 	buckettest.Setenv(t, append(buckettest.Environment(endpoint), "HOME="+s.dir)...)
 	s.command = command(s.dir)
@@ -70,6 +71,16 @@ func testServer(t *testing.T, command func(dir string) []string) {
 	})
 	t.Run("mistakes", testMistakes)
 	testLife(t, s)
+}
+
+// ownTmp hides /tmp, where SeaweedFS has sockets with fixed names. Only the broker's program comes along.
+func ownTmp(t *testing.T) {
+	program, err := os.ReadFile(os.Getenv("BLUMFELD"))
+	succeed(t, err)
+	succeed(t, syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, ""))
+	succeed(t, syscall.Mount("tmpfs", "/tmp", "tmpfs", 0, ""))
+	succeed(t, os.WriteFile("/tmp/blumfeld", program, 0o700))
+	buckettest.Setenv(t, "TMPDIR=/tmp", "GOTMPDIR=/tmp", "BLUMFELD=/tmp/blumfeld")
 }
 
 func succeed(t *testing.T, err error) {
