@@ -189,3 +189,16 @@ func TestDamagedSnapshot(t *testing.T) {
 		}
 	}
 }
+
+// A disk can be older than the snapshot, and have its own records below the snapshot's pointer.
+func TestKnownPointerProvesNothingAboutLogs(t *testing.T) {
+	f := newFixture(t)
+	f.upload(tier.Stamp{Sequence: 1})
+	known := f.found().Partitions[0].Pointer
+	known.Adopted = false
+	topics, err := f.TopicsSince(t.Context(), func([16]byte, int32) tier.Pointer { return known })
+	f.check(err)
+	if at := topics[0].Partitions[0].Pointer; !at.Adopted || at.Fork != 0 {
+		t.Errorf("a log that differs would not be kept whole: %+v", at)
+	}
+}

@@ -152,6 +152,7 @@ func (c Cluster) readPartition(ctx context.Context, f tier.Folder, known tier.Po
 		return nil, nil
 	}
 	p := &Partition{Pointer: known.Adopt(m), Producer: m.Producer, Complete: m.Complete, topic: m.Topic}
+	p.Pointer.Fork = 0 // the logs need not have followed the known pointer
 	err = f.Walk(ctx, c.Bucket, m, func(e tier.Entry) {
 		for i, key := range e.Keys(f) {
 			switch size, exists := sizes[key]; {
