@@ -46,9 +46,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	deps := n.brokerDeps(brokers, p, c)
 	schemas := n.addRegistry(deps, brokers)
 	n.addTier(deps, live)
-	if err := n.addSteward(ctx, deps, live); err != nil {
-		return Started{}, err
-	}
+	n.addSteward(deps, live)
 	n.reportTier(deps)
 	mender := n.addMender(deps, live)
 	n.certificates.Apply(live.Apply(n.controller.Image())) // the pages must know which listeners ask for certificates

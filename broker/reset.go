@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"blumfeld/broker/config"
 	"blumfeld/broker/internal/faults"
 	"blumfeld/broker/internal/reset"
 	"blumfeld/broker/server"
@@ -88,7 +87,7 @@ func (n *node) serveReset(w http.ResponseWriter, r *http.Request) {
 
 // askReset ends this node. The answer follows when the next one serves.
 func (n *node) askReset(w http.ResponseWriter, r *http.Request) error {
-	if config.Tier.Of(n.Values) != "" {
+	if n.hasBucket() { // the topics of --topic keep their ids
 		return errors.New("a broker with --tier cannot be reset, because its bucket would bring records back: delete the topics instead")
 	}
 	for _, dir := range n.dirs.All {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"blumfeld/broker/config"
@@ -65,7 +66,7 @@ func (t Tier) AddFindings(v *verdict.Verdict, sees Sees) {
 		v.Notes.Add("tier_read_only", "only reads the bucket", t.me(), "New records stay on the disk, because it has "+config.TierReadOnly.Name()+".")
 	} else if image.TierOwner().ReadOnly {
 		v.Notes.Add("tier_read_only", "only reads the bucket", []string{"this recovered cluster"}, "New records stay on the disks. "+
-			"If the original cluster is gone for good, stop one broker and run with its flags: blumfeld recover --take-over.")
+			"If the original cluster is gone for good, stop one of the controllers and run with its flags: blumfeld recover --take-over.")
 	}
 	t.checkUploads(v, sees)
 	t.checkReads(v, sees)
@@ -121,12 +122,14 @@ func (t Tier) checkUploads(v *verdict.Verdict, sees Sees) {
 	})
 	var failing, lost failures
 	var late, unknown []string
+	var trims []verdict.Command
 	for _, s := range all {
 		switch {
 		case errors.Is(s.Err, tier.ErrReadOnly):
 			checkOwner(v, s.Err)
 		case errors.Is(s.Err, bucket.ErrNotFound) || errors.Is(s.Err, bucket.ErrDamaged):
 			lost.add(t.place(s.Topic, s.Partition), s.Err, 0)
+			trims = append(trims, t.giveUpManifest(s)...)
 		case s.Err != nil:
 			failing.add(t.place(s.Topic, s.Partition), s.Err, s.Failing)
 		case s.Late >= tierPatience:
@@ -137,10 +140,21 @@ func (t Tier) checkUploads(v *verdict.Verdict, sees Sees) {
 		}
 	}
 	failing.report(v, "uploads fail", "Records stay on the disk meanwhile.")
-	v.Problems.Add("tier_damaged", "the list of objects is missing or damaged", lost.subjects, fmt.Sprintf("The error is: %v.", lost.err))
+	v.Problems.Add("tier_damaged", "the list of objects is missing or damaged", lost.subjects, fmt.Sprintf("The error is: %v.", lost.err), trims...)
 	v.Problems.Add("tier_lagging", "uploads are late", late,
 		"The store is slow or hangs, or "+config.RemoteLogManagerCopyMaxBytesPerSecond.Name()+" is too low. Records stay on the disk meanwhile.", verdict.Wait())
 	noteUnknown(v, unknown)
+}
+
+// giveUpManifest returns the trim of all uploads if the error is about their manifest. For a page it would delete too much.
+func (t Tier) giveUpManifest(s keeper.Status) []verdict.Command {
+	image := t.Image()
+	if topic, ok := image.Topic(s.Topic); ok {
+		if at := image.Tier(topic.ID, s.Partition); at.HasRecords() && strings.Contains(s.Err.Error(), tier.Folder("").Key(at.Stamp, tier.KindManifest)) {
+			return []verdict.Command{verdict.Trim(s.Topic, s.Partition, at.End)}
+		}
+	}
+	return nil
 }
 
 func (t Tier) checkReads(v *verdict.Verdict, sees Sees) {
@@ -167,7 +181,7 @@ func (t Tier) checkReads(v *verdict.Verdict, sees Sees) {
 func checkOwner(v *verdict.Verdict, err error) {
 	if errors.Is(err, tier.ErrTakenOver) && !v.Problems.Has("tier_taken_over") {
 		v.Problems.Add("tier_taken_over", "a recovered cluster has taken over the bucket of", []string{"this cluster"}, "Nothing is uploaded any more. "+
-			"Move the clients to that cluster. If it was a mistake, stop that cluster, then stop one broker here and run with its flags: blumfeld recover --take-over.")
+			"Move the clients to that cluster. If it was a mistake, stop that cluster, then stop one of the controllers here and run with its flags: blumfeld recover --take-over.")
 	}
 }
 

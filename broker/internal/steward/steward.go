@@ -35,6 +35,7 @@ type Options struct {
 	Bucket     bucket.Store
 	Schemas    func(context.Context) (topic [16]byte, batches []byte, err error)
 	Now        func() time.Time
+	MayLog     func() bool // about a failure
 	Logger     *slog.Logger
 }
 
@@ -156,17 +157,17 @@ func (s *Steward) run(ctx context.Context, j *job) {
 // errSkip ends an upload that is for another broker or a later round.
 var errSkip = errors.New("the snapshot is skipped")
 
-// note stores the result of a round, and logs the first failure of a series.
+// note stores the result of a round.
 func (s *Steward) note(j *job, err error) (failing time.Duration, again bool) {
 	if errors.Is(err, tier.ErrReadOnly) {
 		err = nil
 	}
+	if err != nil && s.o.MayLog() {
+		s.o.Logger.Error("tiered storage fails; the broker "+j.failure, "err", err)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil && j.err == nil {
-		if s.jobs[0].err == nil && s.jobs[1].err == nil {
-			s.o.Logger.Warn(j.failure, "err", err)
-		}
 		j.failedAt = s.o.Now()
 	}
 	j.err = err

@@ -302,8 +302,7 @@ func TestLostManifestIsNamedAndItsRemedyWorks(t *testing.T) {
 		key := c.objects(".json")[0]
 		c.store.Remove(key)
 		c.write(10)
-		c.awaitStatus("tier_damaged", key, "before offset 10")
-		c.do("topic trim --yes --before 10 " + topic)
+		c.do(strings.Join(c.awaitStatus("tier_damaged", key).Problems[0].Commands[0].Args, " "))
 		c.awaitOffsets(10, 20, 19)
 		c.awaitStatus("")
 		c.wantFrom(10)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -19,6 +20,7 @@ import (
 	"blumfeld/integration/rawclient"
 	"blumfeld/integration/wait"
 	"blumfeld/internal/bucket/buckettest"
+	"blumfeld/internal/private"
 	"blumfeld/protocol/batch"
 )
 
@@ -96,6 +98,18 @@ func TestTierIsSwitchedOffAndOn(t *testing.T) {
 		c.alter("remote.storage.enable=true remote.log.copy.disable=false local.retention.ms=1000")
 		c.awaitOffsets(22, 30, 29)
 		c.wantFrom(22)
+
+		c.alter(off)
+		c.awaitOffsets(30, 30, -1)
+		c.node[0].properties, c.node[0].adjust = c.node[0].properties[1:], nil
+		c.Stopped(0).End()
+		if wait.Pass(time.Minute); strings.Contains(c.Log(0), "level=ERROR") {
+			t.Error("the broker still misses --tier")
+		}
+		c.do("cluster status")
+		if out, _ := c.try("topic create other:1,remote.storage.enable=true"); !strings.Contains(out, "with --tier") {
+			t.Errorf("without a tier, the command says: %s", out)
+		}
 	})
 }
 
@@ -120,6 +134,33 @@ func TestTierUnderLoadAndFailovers(t *testing.T) {
 			c.AwaitInSync(c.Admin, topic)
 		}
 		w.Finish()
+	})
+}
+
+func TestTierHidesTopicsWithoutDescribe(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := singleArchive(t, "local.retention.ms=1000", authorizer, "allow.everyone.if.no.acl.found=true")
+		c.write(1)
+		c.awaitRemote()
+		c.store.Remove(c.objects("")...)
+		c.fetch(0)
+		c.write(1)
+		c.awaitStatus("tier_damaged")
+		sizes := func() (out private.TierOfTopic) {
+			send := func(in kmsg.Request) (kmsg.Response, error) { return c.Admin.Request(t.Context(), in) }
+			_, err := private.New(private.DescribeTier, 0, nil, []byte(topic)).Do(send, &out)
+			c.Check(err)
+			return out
+		}
+		if sizes().Bytes() == 0 {
+			t.Error("the size is hidden from the start")
+		}
+		_, err := kadm.NewClient(c.Admin).CreateACLs(t.Context(), kadm.NewACLs().Allow("User:other").Topics(topic).
+			ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead))
+		c.Check(err)
+		if out, _ := c.try("cluster status"); strings.Contains(out, topic) || sizes().Partitions != nil {
+			t.Errorf("the sizes are %v, and the status is: %s", sizes(), out)
+		}
 	})
 }
 

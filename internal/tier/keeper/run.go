@@ -179,18 +179,23 @@ func (k *Keeper) work(ctx context.Context) {
 	k.copiers--
 }
 
+// MayLog reports whether the next line about a failure of the store is due. The snapshots of the cluster share this pace.
+func (k *Keeper) MayLog() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	now := k.o.Now()
+	if now.Sub(k.loggedAt) < logPause {
+		return false
+	}
+	k.loggedAt = now
+	return true
+}
+
 func (t *term) report(ctx context.Context, err error) {
 	if err == nil || err == tier.ErrReadOnly || ctx.Err() != nil {
 		return
 	}
-	t.mu.Lock()
-	now := t.o.Now()
-	quiet := now.Sub(t.loggedAt) < logPause
-	if !quiet {
-		t.loggedAt = now
-	}
-	t.mu.Unlock()
-	if !quiet {
+	if t.MayLog() {
 		t.o.Logger.Error("tiered storage fails; records stay on the disk until they are uploaded", "topic", t.p.Topic(), "partition", t.p.ID(), "err", err)
 	}
 }

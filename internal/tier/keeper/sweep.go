@@ -23,6 +23,9 @@ func (t *term) sweep(ctx context.Context, v view) error {
 	if v.now.Before(t.sweepAt) || v.at.Stamp == (tier.Stamp{}) {
 		return nil
 	}
+	if _, none := t.o.Bucket.(bucket.Absent); none && v.at.Off { // the user has switched the topic off, and then the broker's tier
+		return nil
+	}
 	named := make(map[string]bool)
 	if v.at.Live() {
 		m, err := t.folder.Manifest(ctx, t.o.Bucket, v.at.Stamp)
