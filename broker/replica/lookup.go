@@ -13,7 +13,7 @@ import (
 func (p *Partition) FirstAt(ms int64, onlyLocal bool) (found logstore.TimestampOffset, ok bool, err error) {
 	for {
 		a, remote := p.archive(p.Log().Offsets().LogStart)
-		if remote && a.Time >= ms {
+		if remote && a.TimeBelow(a.local) >= ms {
 			if onlyLocal {
 				return found, false, ErrDownloading
 			}
@@ -42,7 +42,7 @@ func (p *Partition) OffsetForTimestamp(ctx context.Context, ms int64) (found log
 func (p *Partition) Newest(onlyLocal bool) (found logstore.TimestampOffset, ok bool, err error) {
 	found, ok, err = p.Log().MaxTimestampOffset()
 	a, remote := p.archive(p.Log().Offsets().LogStart)
-	if err != nil || !remote || ok && found.Timestamp > a.Time {
+	if err != nil || !remote || ok && found.Timestamp > a.TimeBelow(a.local) {
 		return found, ok, err
 	}
 	if onlyLocal {

@@ -94,7 +94,7 @@ func pointerFields(p *tier.Pointer, crc *int64) into {
 		1: &p.Stamp.Generation, 2: &p.Stamp.LeaderEpoch, 3: &p.Stamp.BrokerEpoch, 4: &p.Stamp.Sequence,
 		5: &p.Off, 6: &p.Start, 7: &p.Adopted, 8: &p.Fork, 9: &p.Borrowed,
 		10: &p.Base, 11: &p.End, 12: &p.Bytes, 13: &p.Time, 14: &p.First.Base, 15: &p.First.End, 16: &p.First.Bytes, 17: &p.First.Time,
-		18: &p.FirstEpoch, 19: &p.LastEpoch, 20: crc, 21: &p.Complete,
+		18: &p.FirstEpoch, 19: &p.LastEpoch, 20: crc, 21: &p.Complete, 22: &p.Cold.End, 23: &p.Cold.Time,
 	}
 }
 

@@ -12,7 +12,22 @@ type Pointer struct {
 	Fork    int64
 	// Borrowed means that the manifest belongs to another owner, and can have records beyond End that are not ours.
 	Borrowed bool
+	Cold     Cold
 	Summary
+}
+
+// Cold says that no record below End has a timestamp above Time. It follows the local start, so that a lookup of a recent time needs no bucket.
+type Cold struct{ End, Time int64 }
+
+// TimeBelow returns a time that no uploaded record below an offset exceeds.
+func (p Pointer) TimeBelow(offset int64) int64 {
+	switch {
+	case offset <= p.Start:
+		return -1
+	case offset <= p.Cold.End:
+		return p.Cold.Time
+	}
+	return p.Time
 }
 
 // Summary describes a manifest. All times are in ms since 1970.
@@ -43,12 +58,13 @@ func (p Pointer) Next() int64 { return max(p.Start, p.End) }
 
 // To returns the pointer after a move to a manifest.
 func (p Pointer) To(m *Manifest) Pointer {
-	return Pointer{Stamp: m.Stamp, Start: max(p.Start, m.Start), Summary: m.summary()}
+	return Pointer{Stamp: m.Stamp, Start: max(p.Start, m.Start), Cold: p.Cold, Summary: m.summary()}
 }
 
 // Adopt is To for a manifest of which the metadata has not known.
 func (p Pointer) Adopt(m *Manifest) Pointer {
 	next := p.To(m)
 	next.Adopted, next.Fork = true, min(p.Next(), next.End)
+	next.Cold = Cold{}
 	return next
 }

@@ -60,8 +60,29 @@ func (t *term) trim(ctx context.Context) error {
 	if _, err := t.p.DeleteRecordsBefore(start); err != nil {
 		return err
 	}
-	_, err = t.p.Log().Retain(v.now.UnixMilli())
-	return err
+	if _, err := t.p.Log().Retain(v.now.UnixMilli()); err != nil || start <= t.p.Tier().Start {
+		return err
+	}
+	return t.noteCold(ctx, v, start)
+}
+
+// noteCold records the times of the records that have left the disk.
+func (t *term) noteCold(ctx context.Context, v view, start int64) error {
+	cold := tier.Cold{End: start, Time: v.at.TimeBelow(v.LogStart)}
+	for _, s := range v.local {
+		if s.Base < start {
+			cold.Time = max(cold.Time, s.Time)
+		}
+	}
+	if len(v.local) == 0 || v.local[0].Base > v.LogStart { // another step has deleted segments during the look
+		return nil
+	}
+	return t.move(ctx, t.p, t.epoch, t.epoch, func(at tier.Pointer) (tier.Pointer, error) {
+		if at.Live() && cold.End > at.Cold.End {
+			at.Cold = cold
+		}
+		return at, nil
+	})
 }
 
 // expired returns the start after total retention, as far as the pointer shows it. Copy looks at each object.
