@@ -17,7 +17,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/compat/broker"
-	"blumfeld/integration/process"
 	"blumfeld/integration/rawclient"
 	"blumfeld/integration/wait"
 	"blumfeld/protocol/batch"
@@ -27,12 +26,8 @@ import (
 func TestSameAnswersAsKafka(t *testing.T) {
 	t.Chdir("../..") // for the script that starts Kafka
 	quick := []string{"remote.log.manager.task.interval.ms=200", "log.retention.check.interval.ms=200", "log.initial.task.delay.ms=0"}
-	binary, err := process.Build(t.Context(), t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
 	folder := t.TempDir()
-	ours, err := broker.Blumfeld(binary, t.TempDir(), append(quick, "blumfeld.tier=file://"+folder, "blumfeld.tier.upload.ms=3600000")...)
+	ours, err := broker.Blumfeld(os.Getenv("BLUMFELD"), t.TempDir(), append(quick, "blumfeld.tier=file://"+folder, "blumfeld.tier.upload.ms=3600000")...)
 	if err != nil {
 		t.Fatal(err)
 	}
