@@ -8,7 +8,6 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/broker/settings"
 	"blumfeld/broker/throttle"
-	"blumfeld/controller/metadata"
 	"blumfeld/internal/backoff"
 	"blumfeld/internal/tier/keeper"
 )
@@ -19,9 +18,7 @@ func (n *node) addTier(deps *api.Deps, live *settings.Live) {
 	n.keeper = keeper.New(keeper.Options{
 		NodeID: deps.NodeID, BrokerEpoch: n.cluster.Epoch, Set: deps.Partitions, Controller: n.controller,
 		Bucket: n.bucket, ReadOnly: config.TierReadOnly.Of(n.Values),
-		Policy: func(_ *metadata.Image, t *metadata.Topic) keeper.Policy {
-			return settings.TierPolicy(live.Current(), t.Configs)
-		},
+		Policy: live.Tier,
 		Throttle: func(ctx context.Context, bytes int) error {
 			for ctx.Err() == nil {
 				quota.SetRate(config.RemoteLogManagerCopyMaxBytesPerSecond.Of(live.Current()))

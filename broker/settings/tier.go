@@ -2,8 +2,18 @@ package settings
 
 import (
 	"blumfeld/broker/config"
+	"blumfeld/controller/metadata"
 	"blumfeld/internal/tier/keeper"
 )
+
+// Tier returns the rules for the tier of a topic. The defaults come from the same image: a mix of two could have a retention that nobody has set.
+func (l *Live) Tier(image *metadata.Image, t *metadata.Topic) keeper.Policy {
+	p := TierPolicy(l.At(image), t.Configs)
+	if image.Format() < metadata.Format5 { // an older version has imported the topic from Kafka, and can still lead it
+		p.CopyDisabled = true
+	}
+	return p
+}
 
 // TierPolicy returns the rules for the tier of a topic with these overrides.
 func TierPolicy(v config.Values, overrides map[string]string) keeper.Policy {

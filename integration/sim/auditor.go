@@ -91,7 +91,9 @@ func (a *auditor) take(p *kmsg.FetchResponseTopicPartition, gone int64) {
 	}
 	aborted := slices.Clone(p.AbortedTransactions)
 	for _, k := range c.split(p.RecordBatches) {
-		if k.base > a.offset || k.last < a.offset || k.last >= h.start && !contains(h.batches, k) {
+		// Old metadata can forget a deletion. Then the uploaded records are back, and the other deleted ones are a gap.
+		forgotten := h.rewinds > 0 && k.base <= h.start
+		if k.base > a.offset && !forgotten || k.last < a.offset || k.last >= h.start && !contains(h.batches, k) {
 			c.fail("broker %d answers offset %d of %s with a wrong batch, from %d to %d", leader, a.offset, c.name(h.at), k.base, k.last)
 		}
 		b := batch.Batch(k.bytes)

@@ -25,7 +25,8 @@ func (t *term) adopt(ctx context.Context, v view) error {
 	intact := v.at.Live() && slices.Contains(stamps, v.at.Stamp)
 	highest := slices.MaxFunc(append(stamps, v.at.Stamp), tier.Stamp.Compare)
 	if highest == v.at.Stamp && !intact {
-		if v.at.HasRecords() {
+		// After a restore, the right bucket can have the records between an empty pointer and the log.
+		if v.at.HasRecords() || v.at.Live() && v.at.Next() < v.LogStart {
 			return t.lost(v.at, fmt.Errorf("%s: %w", t.folder.Key(highest, tier.KindManifest), bucket.ErrNotFound))
 		}
 		return t.exceed(ctx, v, highest, refusal)
@@ -90,5 +91,5 @@ func (t *term) lost(at tier.Pointer, err error) error {
 		return err
 	}
 	t.adopted.Store(false) // the local records may be the only ones
-	return fmt.Errorf("%w; check --tier, put the object back, or delete the records before offset %d", err, at.End)
+	return fmt.Errorf("%w; check --tier, put the object back, or delete the records before offset %d", err, max(at.End, t.p.Log().Offsets().LogStart))
 }

@@ -14,7 +14,7 @@ import (
 // objectsPerCommit lets other partitions have their turn, and bounds the work that an election wastes.
 const objectsPerCommit = 8
 
-// Copy does the next work for a partition that needs the bucket, and reports whether more may be due. Calls for one partition and leader epoch
+// Copy does the next work for a partition that needs the bucket, and reports whether a backlog is left. Calls for one partition and leader epoch
 // must not overlap.
 func (k *Keeper) Copy(ctx context.Context, p *replica.Partition) (more bool, err error) {
 	if t := k.term(p); t != nil {
@@ -42,7 +42,7 @@ func (t *term) copy(ctx context.Context) (more bool, err error) {
 		t.failedAt = t.o.Now()
 	}
 	t.err = err
-	return more && err == nil, err
+	return more, err
 }
 
 func (t *term) step(ctx context.Context) (more bool, err error) {
@@ -54,6 +54,9 @@ func (t *term) step(ctx context.Context) (more bool, err error) {
 		if t.adopted.Swap(false) {
 			t.sweepSoon()
 		}
+		if _, absent := t.o.Bucket.(bucket.Absent); absent { // the user has given the tier up
+			return false, nil
+		}
 		return false, t.sweep(ctx, v)
 	}
 	if !t.adopted.Load() || v.at.Off {
@@ -63,19 +66,21 @@ func (t *term) step(ctx context.Context) (more bool, err error) {
 		t.adopted.Store(true)
 		t.inherited = v.LogEnd
 	}
-	to := v.policy.uploadTo(v, t.note(v))
+	to := v.policy.uploadTo(v, t.note(v), v.now.Sub(t.uploadedAt) >= t.o.Interval)
 	if v.policy.uploads() && !v.policy.holdsBack() {
 		to = max(to, min(t.inherited, v.LastStable))
 	}
 	expired := v.at.HasRecords() && v.policy.Total.expiry(v.at.Bytes+bytesOf(v.pending), v.now).takes(v.at.First)
 	if !v.at.Live() || v.at.Adopted || v.at.Base < v.at.Start || v.at.Next() < max(to, v.LogStart) || expired || t.fills(v, 0) {
-		if more, err = t.commit(ctx, v, to, false); err != nil {
-			return false, err
-		}
+		moved, failed := t.commit(ctx, v, to, false)
 		if v, err = t.look(); err != nil {
-			return false, err
+			return false, cmp.Or(failed, err)
 		}
 		t.note(v)
+		// Newer records wait for the next round, or a steady producer would cause one commit after the other.
+		if more = moved && (v.at.Next() < to || t.fills(v, 0)); failed != nil {
+			return more, failed
+		}
 	}
 	return more, t.sweep(ctx, v)
 }
@@ -96,9 +101,9 @@ func (t *term) commit(ctx context.Context, v view, to int64, always bool) (moved
 		t.unsure = false
 	}
 	m := &tier.Manifest{}
-	// Records leave the local log before their upload only if they are deleted, and then so are all older ones.
+	// Only the pointer's start deletes uploaded records. The log can start after them because it has lost a segment.
 	start := v.at.Start
-	if v.LogStart > v.at.Next() || !v.at.Live() {
+	if !v.at.HasRecords() {
 		start = max(start, v.LogStart)
 	}
 	if v.at.Live() && start < v.at.End {

@@ -72,16 +72,21 @@ func (p Policy) uploads() bool { return p.Enabled && !p.CopyDisabled }
 func (p Policy) holdsBack() bool { return p.CopyLag.Ms != 0 && p.CopyLag.Bytes != 0 }
 
 // uploadTo returns the offset below which all stable records should be in the bucket now. The oldest one that is not has waited so long.
-func (p Policy) uploadTo(v view, waited time.Duration) int64 {
+// The limits apply to the active segment only with `active`: records with old timestamps pass them at once, and would each get an object.
+func (p Policy) uploadTo(v view, waited time.Duration, active bool) int64 {
+	most := v.closed
+	if active {
+		most = v.LogEnd
+	}
 	switch {
 	case !p.uploads():
 		return 0
-	case v.full:
+	case v.full, v.at.HasRecords() && v.at.End < v.LogStart: // consumers wait at a gap until an object covers it
 		return v.LastStable
 	case p.holdsBack():
-		return min(v.LastStable, max(p.CopyLag.end(v.local, v.LogEnd, v.now), p.Local.end(v.local, v.LogEnd, v.now)))
+		return min(v.LastStable, max(p.CopyLag.end(v.local, most, v.now), p.Local.end(v.local, most, v.now)))
 	case waited >= p.Within*3/4: // the rest is for the round that notices it, and for the upload
 		return v.LastStable
 	}
-	return min(v.LastStable, max(v.closed, p.Local.end(v.local, v.LogEnd, v.now)))
+	return min(v.LastStable, max(v.closed, p.Local.end(v.local, most, v.now)))
 }

@@ -165,8 +165,9 @@ func (k *Keeper) work(ctx context.Context) {
 		t := k.queue[0]
 		k.queue = k.queue[1:]
 		k.mu.Unlock()
+		before := t.p.Tier().Stamp
 		more, err := t.copy(ctx)
-		if t.report(ctx, err); more {
+		if t.report(ctx, err); t.p.Tier().Stamp != before {
 			t.report(ctx, k.Trim(ctx, t.p))
 		}
 		k.mu.Lock()

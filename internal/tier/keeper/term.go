@@ -25,6 +25,7 @@ type term struct {
 	// Only Copy uses these.
 	sweepAt    time.Time
 	sweepPause time.Duration
+	uploadedAt time.Time
 	goal       goal
 	unsure     bool  // the outcome of the last commit is unknown
 	inherited  int64 // the records below this offset may have waited in earlier terms

@@ -31,7 +31,7 @@ func (t *term) uploadSome(ctx context.Context, v view, m *tier.Manifest, to int6
 // upload adds the next stable batches of one segment, and returns their size.
 func (t *term) upload(ctx context.Context, v view, m *tier.Manifest) (int64, error) {
 	log := t.p.Log()
-	records, err := log.Read(m.End, v.LastStable, t.o.ObjectBytes, true)
+	records, err := log.Read(max(m.End, v.LogStart), v.LastStable, t.o.ObjectBytes, true)
 	defer records.Release()
 	if err != nil || records.Len() == 0 {
 		return 0, err
@@ -45,7 +45,7 @@ func (t *term) upload(ctx context.Context, v view, m *tier.Manifest) (int64, err
 		e.Time = v.now.UnixMilli()
 	}
 	var aborted []tier.Aborted
-	if err := log.EachAborted(e.Base, e.End, func(producer, first, last int64) {
+	if err := log.EachAborted(max(e.Base, v.LogStart), e.End, func(producer, first, last int64) {
 		aborted = append(aborted, tier.Aborted{Producer: producer, First: first, Last: last})
 	}); err != nil {
 		return 0, err
@@ -66,6 +66,11 @@ func (t *term) upload(ctx context.Context, v view, m *tier.Manifest) (int64, err
 			return 0, err
 		}
 	}
+	if e.Base < v.LogStart {
+		t.o.Logger.Warn("records have left the disk before their upload, and consumers skip their offsets",
+			"topic", t.p.Topic(), "partition", t.p.ID(), "from", e.Base, "before", v.LogStart)
+	}
+	t.uploadedAt = v.now
 	t.Uploaded.Add(e.Bytes)
 	next.Entries = append(next.Entries, e)
 	*m = next
