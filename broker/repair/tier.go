@@ -96,14 +96,19 @@ func hasUploads(image *metadata.Image) bool {
 }
 
 func (o Options) chooseCluster(ctx context.Context) (string, error) {
+	if id := o.Files.Cluster; id != "" { // the list lacks an id with a slash
+		if _, exists, err := o.ownCluster(ctx, id); exists || err != nil {
+			return id, err
+		}
+	}
 	ids, err := estate.Clusters(ctx, o.Bucket)
 	switch {
 	case err != nil:
 		return "", err
 	case len(ids) == 0:
-		return "", errors.New("the bucket has no cluster: check --tier and its prefix")
-	case slices.Contains(ids, o.Files.Cluster) || len(ids) == 1 && o.Files.Cluster == "":
-		return cmp.Or(o.Files.Cluster, ids[0]), nil
+		return "", errors.New("the bucket has no cluster: check --tier and its prefix; an id with a slash or a leading dot needs --from-cluster=ID")
+	case len(ids) == 1 && o.Files.Cluster == "":
+		return ids[0], nil
 	}
 	for i, id := range ids {
 		ids[i] = fmt.Sprintf("%q", id)

@@ -73,6 +73,8 @@ func (h *heir) begin(size int) {
 	h.run(0)
 	for i := 1; i < size; i++ {
 		h.invite(i, 0, h.token(0))
+	}
+	for i := 1; i < size; i++ {
 		h.run(i)
 	}
 	h.Admin = h.Client()
@@ -565,5 +567,17 @@ func TestCopiedDiskDeletesNoObjects(t *testing.T) {
 		h.begin(1)
 		h.settle()
 		h.wantText(h.Log(0), "objects of no tiered topic")
+	})
+}
+
+func TestComebackOfAChosenClusterID(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		h := newHeir(newJoinable(t), new(buckettest.Mem))
+		h.node[0].adjust = func(c *broker.Config) { c.Bucket, c.ClusterID = h.objects, "with/slash" }
+		h.begin(1)
+		h.tiered("kept")
+		out, err := h.next().try("", broker.MetadataFiles{Cluster: "with/slash"})
+		h.Check(err)
+		h.wantText(out, "kept: complete up to 2")
 	})
 }

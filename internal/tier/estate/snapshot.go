@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"path"
 	"slices"
 
@@ -51,6 +52,9 @@ func (c Cluster) snapshotKey(part string, v version) string {
 	return c.partsFolder() + part + "/" + fmt.Sprintf(versionForm, v[0], v[1], v[2], v[3])
 }
 
+// comment is in ASCII, which the header of gzip needs and a cluster id need not be.
+func comment(key string) string { return (&url.URL{Path: key}).EscapedPath() }
+
 // Parts returns the names of the parts.
 func (c Cluster) Parts(ctx context.Context) ([]string, error) {
 	return c.Bucket.Folders(ctx, c.partsFolder())
@@ -90,7 +94,7 @@ func (c Cluster) Save(ctx context.Context, o tier.Owner, part string, take func(
 	}
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	w.Comment = key
+	w.Comment = comment(key)
 	json.NewEncoder(w).Encode(s) // Close repeats an error
 	w.Write(s.Body)
 	if err := w.Close(); err != nil {
@@ -145,7 +149,7 @@ func (c Cluster) read(ctx context.Context, key string) (*Snapshot, error) {
 	}
 	head, body, _ := bytes.Cut(p, []byte("\n"))
 	s := &Snapshot{Body: body}
-	if err != nil || len(p) == maxSnapshotBytes || r.Comment != key || json.Unmarshal(head, s) != nil {
+	if err != nil || len(p) == maxSnapshotBytes || r.Comment != comment(key) || json.Unmarshal(head, s) != nil {
 		return nil, fmt.Errorf("%s: %w: its checksum or its format is wrong", key, bucket.ErrDamaged)
 	}
 	return s, nil
