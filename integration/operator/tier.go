@@ -120,6 +120,7 @@ func (w *world) loseAll(first *node) error {
 	w.halt()
 	for _, n := range w.members() {
 		w.must(w.empty(n))
+		n.gone = n.draining && n != first // nobody sets it up again
 		n.forced, n.reinstalled, n.draining = false, false, false
 	}
 	w.comeBack(first, "--take-over")
