@@ -91,11 +91,7 @@ func (p *Partition) appendFetched(leaderEpoch int32, records []byte, highWaterma
 	}
 	if follow.IsObsolete(followersView(log), logStart, p.agrees(leaderEpoch, logStart)) {
 		defer p.waiters.notify(0)
-		if t := p.Tier(); t.HasRecords() && t.Start < logStart {
-			// Only a fetch below the leader's start brings the producers of the uploaded records.
-			return -1, cmp.Or(log.TruncateFullyAndStartAt(logStart-1), ErrComparing)
-		}
-		if err := log.TruncateFullyAndStartAt(logStart); err != nil {
+		if err := p.emptyAt(logStart); err != nil {
 			return -1, err
 		}
 	}

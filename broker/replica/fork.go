@@ -75,12 +75,8 @@ func (p *Partition) cut(to int64) error {
 	if anew {
 		return p.beginAgain(0, Purge{Stamp: purged.Stamp ^ 1}) // another stamp, so that a future log begins again too
 	}
-	if at := log.Offsets(); to == at.LogStart && to < at.LogEnd && p.Tier().HasRecords() { // an emptied log forgets its producers
-		producers, err := log.ProducersAt(to)
-		if err != nil {
-			return err
-		}
-		return startWith(log, to, producers)
+	if at := log.Offsets(); to == at.LogStart && to < at.LogEnd && p.Tier().HasRecords() {
+		return keepOnlyProducers(log, to)
 	}
 	return log.TruncateTo(to)
 }

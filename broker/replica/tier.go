@@ -121,6 +121,26 @@ func (p *Partition) RestartFromTier(leaderEpoch int32, logStart int64, producers
 	return p.restart(leaderEpoch, logStart, producers)
 }
 
+// emptyAt empties the log of a follower whose leader starts at an offset. It must go on knowing the producers of the uploaded records.
+func (p *Partition) emptyAt(start int64) error {
+	switch t, log := p.Tier(), p.Log(); {
+	case !t.HasRecords() || t.Start >= start:
+		return log.TruncateFullyAndStartAt(start)
+	case log.Offsets().HighWatermark >= start && countedOn(p.State(), p.nodeID):
+		return keepOnlyProducers(log, start)
+	default: // its own can be wrong, and a fetch below the start brings the leader's
+		return cmp.Or(log.TruncateFullyAndStartAt(start-1), ErrComparing)
+	}
+}
+
+func keepOnlyProducers(log *logstore.Log, start int64) error {
+	producers, err := log.ProducersAt(start)
+	if err != nil {
+		return err
+	}
+	return startWith(log, start, producers)
+}
+
 // startWith empties a log. No record can rebuild its producers, so they are flushed.
 func startWith(log *logstore.Log, start int64, producers []byte) error {
 	if err := log.TruncateFullyAndStartAt(start); err != nil || producers == nil {
