@@ -12,10 +12,12 @@ import (
 
 // archive holds the promises about the bucket for one partition. Unlike the rest of a history, they outlast each disaster.
 type archive struct {
-	pointer tier.Pointer    // in the metadata
-	newest  tier.Pointer    // differs from `pointer` while the metadata has gone back
-	named   map[string]bool // the objects to which `newest` leads
-	covered []known         // their batches
+	pointer  tier.Pointer    // in the metadata
+	newest   tier.Pointer    // differs from `pointer` while the metadata has gone back
+	named    map[string]bool // the objects to which `newest` leads
+	covered  []known         // their batches
+	promised int64           // the end of the last pointer that was not adopted
+	unsynced int64           // a power failure can have taken the snapshot with the producers below this offset
 }
 
 // behind reports whether the metadata has gone back, and no leader has looked at the bucket yet.
@@ -84,7 +86,8 @@ func (h *history) inspect(c *cluster, whose string, p tier.Pointer) (named map[s
 		}
 	}
 	for _, k := range since(h.covered, h.start) {
-		if !contains(batches, k) {
+		// Of two manifests that were never committed, a second recovery can find the other.
+		if !contains(batches, k) && (k.base < h.promised || !p.Adopted) {
 			c.fail("%s of %s lacks the batch at offset %d, which %v has covered: %+v", whose, c.name(h.at), k.base, h.newest.Stamp, p)
 			break
 		}
@@ -125,7 +128,9 @@ func (h *history) checkPointer(c *cluster) {
 	if p.Adopted && p.Start > h.end {
 		h.rewind(c)
 	}
-	h.newest, h.named, h.covered = p, named, batches
+	if h.newest, h.named, h.covered = p, named, batches; !p.Adopted {
+		h.promised = p.End
+	}
 	if n := c.node(h.state.Leader); n != nil && c.rng.IntN(10) == 0 { // the leader has not tidied up yet
 		c.after(c.latency(), func() { c.strike(n) })
 	}

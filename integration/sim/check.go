@@ -74,7 +74,7 @@ func (h *history) committed(c *cluster, b batch.Batch, broker int32) {
 // mayRepeat reports whether a leader need not know that a batch is at an offset, because total retention may have taken it. A transaction
 // begins at sequence 0 whenever its leader has forgotten the producer.
 func (h *history) mayRepeat(c *cluster, b batch.Batch, offset int64) bool {
-	return c.tiering != nil && (offset < h.start || b.IsTransactional())
+	return c.tiering != nil && (offset < max(h.start, h.unsynced) || b.IsTransactional())
 }
 
 // acknowledged checks that the current batch of a producer is committed. The producer calls it when it gets the acknowledgement. The promise

@@ -48,7 +48,7 @@
 // recovers from the loss of all disks. Such a run goes on after a loss of records, see [timeline]. Its further checks are:
 //
 //   - Each committed record that is neither deleted nor expired can be fetched, with its bytes and the outcome of its transaction.
-//   - Only committed records are uploaded, and replicas know their producers.
+//   - Only committed records are uploaded, and replicas know their producers, except after a power failure.
 //   - What a pointer has covered stays at its offset, and a recovery would find it at any time.
 //   - The pointer's manifest is complete, and no key gets two contents.
 //   - When the faults end, all stable records are uploaded, and no other object is left.

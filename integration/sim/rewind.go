@@ -32,6 +32,9 @@ func (h *history) admit(p *process, partition hosted) bool {
 	if h.trusts(p.node) {
 		return true
 	}
+	if p.c.deleted(h.at.topic) { // its pointer is gone
+		return false
+	}
 	epoch, ok := partition.Log().LatestEpoch()
 	s, at := partition.State(), partition.Log().Offsets()
 	leads := partition.CheckLeader(-1) == nil && s.LeaderEpoch >= h.floor

@@ -104,6 +104,11 @@ func (p *process) keepTier(logger *slog.Logger) {
 		Interval: t.interval, ObjectBytes: t.objectBytes, PageEntries: t.pageEntries, Now: c.recordTime, Logger: logger,
 	})
 	p.deps.Tier = k
+	if p.node.lossy && len(p.dir.Logs()) > 0 {
+		for _, h := range c.living() {
+			h.unsynced = max(h.unsynced, h.newest.End)
+		}
+	}
 	busy := make(map[string]bool)
 	job := func(name string, do func(context.Context) error) {
 		if busy[name] || !p.ready {
@@ -185,7 +190,7 @@ func (c *cluster) checkProducers() {
 		if !repeats {
 			base = s.last
 		}
-		if s.sequence == 0 || base < h.start || h.outdated(s.view) {
+		if s.sequence == 0 || base < max(h.start, h.unsynced) || h.outdated(s.view) {
 			continue
 		}
 		for _, n := range c.nodes {
