@@ -320,7 +320,7 @@ func (h *history) lastResort(c *cluster, image *metadata.Image, last, next metad
 		c.fail("%s: broker %d has lost its disk and becomes the leader, but other replicas may have records: %+v", c.name(h.at), next.Leader, next)
 		return
 	}
-	if !h.trusts(c.node(next.Leader)) {
+	if !h.trusts(c.node(next.Leader)) || h.pointer.Start >= max(h.end, 1) { // if all records are deleted, any log may win
 		h.rewind(c)
 	} else if end, ok := c.node(next.Leader).end(h.at); !ok || end < h.end || c.node(next.Leader).lossy {
 		if c.onlyVictim != nil && slices.ContainsFunc(last.Crashed, func(id int32) bool { return id != c.onlyVictim.id && c.node(id).ends[h.at] >= h.end }) {
@@ -344,7 +344,7 @@ func (h *history) returnedEmpty(image *metadata.Image, id int32) bool {
 func (h *history) needsUser() bool {
 	s := h.state
 	return s.Leader == metadata.NoLeader && len(s.ISR) == 0 && len(s.ELR) == 0 &&
-		(len(s.Awaited) > 0 || len(s.Crashed) == 0 && len(s.LastKnownELR) == 1 && slices.Contains(s.BeganEmpty, s.LastKnownELR[0]))
+		(len(s.Awaited) > 0 || h.rewinds > 0 && subset(s.Replicas, s.BeganEmpty) || len(s.Crashed) == 0 && len(s.LastKnownELR) == 1 && slices.Contains(s.BeganEmpty, s.LastKnownELR[0]))
 }
 
 func subset(a, b []int32) bool {

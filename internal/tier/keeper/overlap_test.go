@@ -98,3 +98,17 @@ func TestLateMoveCannotOvertakeNextManifest(t *testing.T) {
 	})
 	l.want(0, 33, 33)
 }
+
+func TestForkIsNotUploadedBeforeItYields(t *testing.T) {
+	l := filled(t)
+	l.restartWith(tier.Pointer{})
+	l.write(3)
+	before := l.bucket.Keys("")
+	for range 2 { // the first call adopts, and the set has not applied the new epoch
+		_, err := l.Copy(t.Context(), l.p)
+		l.must(err)
+	}
+	if !slices.Equal(l.bucket.Keys(""), before) {
+		t.Errorf("the bucket has %q", l.bucket.Keys(""))
+	}
+}

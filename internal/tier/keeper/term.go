@@ -90,6 +90,9 @@ func (t *term) look() (v view, err error) {
 	}
 	// The pointer is read after the offsets, because it moves before the local start.
 	v = view{now: t.o.Now(), Offsets: log.Offsets(), at: t.p.Tier(), policy: t.o.Policy(image, topic), full: log.Dir().Full()}
+	if newest, ok := t.o.Controller.Image().TopicByID(topic.ID); !ok || newest.Partitions[t.p.ID()].LeaderEpoch > t.epoch {
+		return v, errOvertaken // the log has not been compared with a pointer of that epoch
+	}
 	if !v.policy.Enabled && !v.at.Live() {
 		return v, nil
 	}
