@@ -24,6 +24,7 @@ import (
 // broker has the parts of a broker that coordinate groups: a Coordinator whose offsets are in a real log. The disk is in memory. The
 // partition of a group is the length of the group id, modulo the number of partitions.
 type broker struct {
+	holds      map[replica.Key]replica.Hold
 	t          testing.TB
 	time       atomic.Int64 // ns since 1970
 	disk       vfs.FS
@@ -103,6 +104,9 @@ func (b *broker) open() {
 			return replica.Settings{Log: c, MinInsyncReplicas: 1}
 		},
 	})
+	if b.holds != nil {
+		b.set.Expect(nil, b.holds)
+	}
 	b.set.Apply(b.controller.Image())
 	b.offset = New(Options{Partitions: b.set, PartitionOf: func(group string) int32 { return int32(len(group) % b.partitions) }})
 }

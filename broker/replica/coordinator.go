@@ -79,7 +79,7 @@ func ReadBatches(ctx context.Context, log func() *logstore.Log, end int64, use f
 // leader epoch. But if the broker is alone, only its restart begins a new leader epoch. So if the reason is temporary, for example a full disk, the
 // result is COORDINATOR_NOT_AVAILABLE, and the coordinator tries again.
 func LoadError(err error) error {
-	if logstore.IsTransient(err) {
+	if logstore.IsTransient(err) || errors.Is(err, errHeld) { // a second replica ends a hold
 		return fmt.Errorf("%w: %v", kerr.CoordinatorNotAvailable, err)
 	}
 	return err
