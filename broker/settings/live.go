@@ -48,6 +48,12 @@ func (l *Live) Current() config.Values { return *l.current.Load() }
 // configuration, and Kafka's defaults.
 func (l *Live) Topic(image *metadata.Image, t *metadata.Topic) replica.Settings {
 	c := l.At(image).Topic(t.Configs)
+	if c.RemoteStorage && config.Tier.Of(l.static) == "" { // an older version can have imported the property from Kafka
+		c.RemoteStorage = false
+		for n := range t.Partitions {
+			c.RemoteStorage = c.RemoteStorage || image.Tier(t.ID, int32(n)).Live()
+		}
+	}
 	return replica.Settings{Log: Log(c), MinInsyncReplicas: int32(c.MinInSyncReplicas)}
 }
 

@@ -23,3 +23,10 @@ func TestTierFollowsTheGivenImage(t *testing.T) {
 		}
 	}
 }
+
+func TestImportedTopicIsNotTieredWithoutTier(t *testing.T) {
+	topic := &metadata.Topic{Configs: map[string]string{"remote.storage.enable": "true"}, Partitions: make([]metadata.PartitionState, 1)}
+	if NewLive(config.Values{}, nil).Topic(new(metadata.Image), topic).Log.Tiered {
+		t.Error("consumers of expired offsets would wait for a bucket")
+	}
+}
