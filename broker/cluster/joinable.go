@@ -165,8 +165,9 @@ func (j *Joinable) Join(ctx context.Context, b Broker) error {
 		return j.joinAlone(ctx, joining, b.Dirs)
 	}
 	j.follow()
-	b.Endpoints = j.reachable(b.Endpoints)
-	return j.register(ctx, b)
+	announced := b // the goroutine above reads b
+	announced.Endpoints = j.reachable(b.Endpoints)
+	return j.register(ctx, announced)
 }
 
 // reachable gives the endpoints without a host the one at which the other nodes reach this node. They pass it on to clients.
