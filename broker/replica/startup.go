@@ -21,12 +21,13 @@ func (s *Set) findLogs(image *metadata.Image) {
 		for _, found := range logs {
 			tp := topicPartition{found.Topic, found.Partition}
 			t, ok := image.Topic(found.Topic)
+			ok = ok && s.hosts(t, found.Partition) // a held replica can have moved away during the start
 			switch {
 			case ok && s.holds[Key{t.ID, found.Partition}].Dir == d:
 				s.logDirs[tp] = d
 				s.partitionsIn[d]++
 			case ok && t.ID == found.TopicID && s.holds[Key{t.ID, found.Partition}].Dir != nil: // a second log of a held replica stays as it is
-			case !ok || t.ID != found.TopicID || !s.hosts(t, found.Partition):
+			case !ok || t.ID != found.TopicID:
 				s.opts.Logger.Warn("a log belongs to no replica of this broker and is renamed as stray",
 					"topic", found.Topic, "partition", found.Partition, "dir", d.Path())
 				if err := d.MarkStray(found.Topic, found.Partition); err != nil {
