@@ -212,7 +212,11 @@ func (c *cluster) checkProducers() {
 func (c *cluster) tierSettled() error {
 	t, named := c.tiering, make(map[string]bool)
 	for _, h := range c.living() {
-		stable := c.node(h.state.Leader).process.partition(h.at).Offsets().LastStable
+		local := c.node(h.state.Leader).process.partition(h.at).Log().Offsets()
+		stable := local.LastStable
+		if h.rewinds > 0 && stable == local.LogStart && stable <= h.start { // old metadata has forgotten a deletion, and no record waits
+			stable = 0
+		}
 		if t.on != h.pointer.Live() || t.on && (h.pointer.End < max(stable, h.pointer.Start) || h.behind()) {
 			return fmt.Errorf("%s is stable up to offset %d, but has the pointer %+v", c.name(h.at), stable, h.pointer)
 		}
