@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"time"
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
@@ -111,4 +112,16 @@ func TestForkIsNotUploadedBeforeItYields(t *testing.T) {
 	if !slices.Equal(l.bucket.Keys(""), before) {
 		t.Errorf("the bucket has %q", l.bucket.Keys(""))
 	}
+}
+
+func TestOldPointerExpiresNothingUnseen(t *testing.T) {
+	l := newLeader(t)
+	l.write(3)
+	l.now = l.now.Add(-48 * time.Hour)
+	l.write(1)
+	l.now = l.now.Add(48 * time.Hour)
+	l.policy.Total.Ms = time.Hour.Milliseconds()
+	l.want(0, 3, 4)
+	l.restartWith(tier.Pointer{})
+	l.want(0, 3, 4)
 }

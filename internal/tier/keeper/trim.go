@@ -45,6 +45,9 @@ func (t *term) trim(ctx context.Context) error {
 	case !v.policy.Enabled && v.policy.DeleteOnDisable:
 		return t.switchOff(ctx, v, v.at.Stamp)
 	}
+	if !adopted && v.LogStart > v.at.Next() { // the bucket can have records in between, whose times are unknown
+		v.policy.Total.Ms = -1
+	}
 	start := max(v.at.Start, v.expired())
 	if err := t.DeleteRecords(ctx, t.p, t.epoch, start); err != nil {
 		return err
