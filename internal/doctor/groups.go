@@ -190,6 +190,9 @@ func (j *judge) stuck(g group, m grouphistory.Member) {
 // waiting returns how many records any consumer can read from an offset on, and since when at least, but not before `from`.
 func (l Log) waiting(offset int64, from Moment) (int64, Moment) {
 	if len(l.Marks) == 0 {
+		if l.Stable-offset <= 3 { // in a failover, a new coordinator and a new leader can each repeat a marker
+			return 0, from
+		}
 		return l.Stable - offset - 1, from // the last one can be a marker
 	}
 	written := l.Marks[len(l.Marks)-1].At + MarkEvery
