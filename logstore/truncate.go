@@ -46,6 +46,7 @@ func (l *Log) TruncateTo(offset int64) error {
 	if err != nil {
 		return l.failed("truncate", err)
 	}
+	committed := l.highWatermark.Load() // beforeTruncation lowers it to the end of the last batch that stays
 	if err := l.beforeTruncation(end); err != nil {
 		return err
 	}
@@ -71,7 +72,7 @@ func (l *Log) TruncateTo(offset int64) error {
 	if l.unproven.Load() >= offset {
 		l.unproven.Store(math.MaxInt64)
 	}
-	l.SetHighWatermark(min(l.highWatermark.Load(), offset))
+	l.SetHighWatermark(min(max(committed, l.highWatermark.Load()), offset))
 	list := segments[: keep+1 : keep+1]
 	l.segments.Store(&list)
 	if err := l.discardAll(segments[keep+1:]); err != nil {
