@@ -48,6 +48,14 @@ func tooManyAdditionalPartitions(img *metadata.Image, topics []NewPartitions) er
 // __consumer_offsets. With another number of partitions, most groups would belong to another partition, and would lose their
 // offsets. In Kafka only the tool kafka-topics.sh refuses such a request.
 func (c *Controller) planPartitions(img *metadata.Image, n NewPartitions) (*metadata.Topic, *change, error) {
+	if t, ok := img.Topic(n.Topic); ok && t.Mirrored() {
+		return nil, nil, refuse(kerr.InvalidPartitions, "The topic is a mirror, and gets its partitions from the source.")
+	}
+	return c.planPartitionsWith(img, n, func(*metadata.Topic, int) {})
+}
+
+// planPartitionsWith lets `born` change each new partition.
+func (c *Controller) planPartitionsWith(img *metadata.Image, n NewPartitions, born func(*metadata.Topic, int)) (*metadata.Topic, *change, error) {
 	old, ok := img.Topic(n.Topic)
 	if !ok {
 		return nil, nil, refuseWithCode(kerr.UnknownTopicOrPartition)
@@ -92,9 +100,9 @@ func (c *Controller) planPartitions(img *metadata.Image, n NewPartitions) (*meta
 	t.Partitions = slices.Clone(old.Partitions)
 	var ops []store.Op
 	for i, replicas := range assignments {
-		p := newPartition(img, slices.Clone(replicas))
-		t.Partitions = append(t.Partitions, p)
-		ops = append(ops, store.Put(metadata.PartitionKey(t.ID, int32(have+i)), p.Encode()))
+		t.Partitions = append(t.Partitions, newPartition(img, slices.Clone(replicas)))
+		born(&t, have+i)
+		ops = append(ops, store.Put(metadata.PartitionKey(t.ID, int32(have+i)), t.Partitions[have+i].Encode()))
 	}
 	return &t, planMorePartitions(&t, ops, registrations(img, assignments...)), nil
 }

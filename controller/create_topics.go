@@ -108,6 +108,11 @@ func (c *Controller) tooManyPartitions(topics []NewTopic) error {
 
 // planTopic checks a new topic, places its replicas, and returns the change that creates it.
 func (c *Controller) planTopic(img *metadata.Image, t NewTopic) (*metadata.Topic, *change, error) {
+	return c.planTopicWith(img, t, func(*metadata.Topic, int) {})
+}
+
+// planTopicWith lets `born` change each new partition.
+func (c *Controller) planTopicWith(img *metadata.Image, t NewTopic, born func(*metadata.Topic, int)) (*metadata.Topic, *change, error) {
 	if err := c.checkNewTopic(img, t); err != nil {
 		return nil, nil, err
 	}
@@ -133,6 +138,7 @@ func (c *Controller) planTopic(img *metadata.Image, t NewTopic) (*metadata.Topic
 		if t.Succeeds != nil && i < len(t.Succeeds.Partitions) {
 			topic.Partitions[i].LeaderEpoch = t.Succeeds.Partitions[i].LeaderEpoch + 1
 		}
+		born(topic, i)
 	}
 	if c.getsDefault(t) && img.Format() >= metadata.Format4 {
 		if topic.Factor = metadata.FactorDefault; c.Grows(img, topic) && Grown(topic) {

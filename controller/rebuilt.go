@@ -30,6 +30,10 @@ func (c *Controller) Undecide(ctx context.Context, floor int32) error {
 		if p.Undecided() { // the claims stay
 			next = p
 		}
+		if p.Copy != nil {
+			next.Copy = new(*p.Copy)
+			next.Copy.Uncleared = nil // the logs can have been cleared and filled since
+		}
 		next.LeaderEpoch, next.PartitionEpoch, next.Offers = max(p.LeaderEpoch, floor)+metadata.EpochGap, p.PartitionEpoch+1, nil
 		return next, true
 	})

@@ -46,6 +46,8 @@ var allowed = map[string][]string{
 	"internal/bucket":          {},
 	"internal/bucket/folder":   {"internal/atomicfile", "internal/bucket"},
 	"internal/bucket/s3":       {"internal/bucket"},
+	"internal/mirror":          {},
+	"internal/mirror/copier":   {"broker/replica", "controller", "controller/metadata", "internal/mirror", "protocol/batch"},
 	"internal/tier":            {"internal/bucket"},
 	"internal/tier/reader":     {"broker/replica", "internal/bucket", "internal/tier", "logstore", "protocol/batch"},
 	"broker/internal/steward":  {"broker/config", "broker/registry", "broker/replica", "broker/share", "broker/share/state", "controller", "controller/metadata", "controller/store", "internal/bucket", "internal/tier", "internal/tier/estate", "protocol/batch"},

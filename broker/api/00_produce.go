@@ -217,6 +217,9 @@ func produceOne(ctx context.Context, d *Deps, schemas *schemaCheck, version, ack
 	}
 	at, err := partition.Append(b, acks, v)
 	if err != nil {
+		if err == replica.ErrMirrored {
+			op.ErrorMessage = message(err)
+		}
 		if refusedByLog(err) {
 			op.LogStartOffset = partition.Offsets().LogStart
 		}

@@ -186,9 +186,7 @@ func visibleEnd(p *replica.Partition, in *kmsg.ListOffsetsRequest) visible {
 	if in.IsolationLevel == readCommitted {
 		v.end = offsets.LastStable
 	}
-	// The leader's epoch begins at the end offset of the previous epoch.
-	_, start := log.EndOffsetForEpoch(p.State().LeaderEpoch - 1)
-	v.uncertain = start > offsets.HighWatermark
+	v.uncertain = p.EpochStart() > offsets.HighWatermark
 	return v
 }
 
@@ -199,6 +197,9 @@ func lookUp(p *replica.Partition, leaderEpoch int32, v visible, timestamp int64,
 	case latestTimestamp:
 		if v.uncertain {
 			return unlisted, kerr.OffsetNotAvailable
+		}
+		if p.State().Copy.Foreign() { // a consumer would skip the next records, because their epoch is lower than the partition's
+			leaderEpoch = p.EpochAt(v.end - 1)
 		}
 		return listed{v.end, -1, leaderEpoch}, nil
 	case earliestTimestamp:

@@ -156,7 +156,7 @@ func (c *comeback) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
 			ops = append(ops, op)
 		}
 		if c.alone || len(p.Replicas) == 0 {
-			p = metadata.PartitionState{Leader: me[0], LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, Replicas: me, ISR: me}
+			p = metadata.PartitionState{Leader: me[0], LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, Replicas: me, ISR: me, Copy: p.Copy}
 		}
 		if i < len(epochs) {
 			p.LeaderEpoch = max(p.LeaderEpoch, epochs[i])

@@ -86,7 +86,7 @@ func (p *Partition) FollowerLags(report func(follower int32, records int64, behi
 	if len(p.state.Replicas) < 2 || p.checkLeaderLocked(-1) != nil {
 		return
 	}
-	_, epochStart := p.Log().EndOffsetForEpoch(p.state.LeaderEpoch - 1)
+	epochStart := p.epochStartLocked()
 	p.hw.Lock()
 	defer p.hw.Unlock()
 	at := p.Log().Offsets()

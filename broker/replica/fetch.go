@@ -86,8 +86,16 @@ func (p *Partition) fetch(f *FetchParams, unloaded error) (FetchResult, error) {
 	if unloaded != nil && r.Offsets.LogStart <= f.Offset && f.Offset < f.limit(r.Offsets) && (f.MaxBytes > 0 || f.AtLeastOne || f.ReplicaID >= 0) {
 		return FetchResult{}, unloaded
 	}
+	foreign := p.state.Copy.Foreign()
+	if foreign && f.ReplicaID < 0 && f.Offset > r.Offsets.LogEnd {
+		return r, kerr.OffsetNotAvailable // the consumer comes from the source, and must keep its position
+	}
 	if f.LastFetchedEpoch >= 0 {
 		epoch, end := p.Log().EndOffsetForEpoch(f.LastFetchedEpoch)
+		ahead := foreign && epoch < 0
+		if ahead {
+			epoch, end = endOfForeignEpoch(p.Log(), f.LastFetchedEpoch)
+		}
 		if epoch < 0 || end < 0 {
 			// This log has no epochs, or all its epochs are older than the client's epoch. So it cannot show where the client's
 			// log diverges.
@@ -98,7 +106,7 @@ func (p *Partition) fetch(f *FetchParams, unloaded error) (FetchResult, error) {
 			// client has to continue at a higher offset. OFFSET_OUT_OF_RANGE tells it to choose one.
 			return r, kerr.OffsetOutOfRange
 		}
-		if f.ReplicaID >= 0 && f.Offset < r.Offsets.LogEnd && !countedOn(*p.state, f.ReplicaID) && !slices.Contains(p.state.Crashed, f.ReplicaID) {
+		if f.ReplicaID >= 0 && !ahead && f.Offset < r.Offsets.LogEnd && !countedOn(*p.state, f.ReplicaID) && !slices.Contains(p.state.Crashed, f.ReplicaID) {
 			// A follower gives up the records that this log cannot confirm, unless an election may rely on its committed records. A consumer
 			// would report these records as lost.
 			var err error
@@ -155,7 +163,7 @@ func (p *Partition) fetch(f *FetchParams, unloaded error) (FetchResult, error) {
 func (p *Partition) followsLocked(clientsEpoch int32) bool {
 	_, unproven := p.Log().Unproven()
 	return !unproven && !p.stopped && p.state.Leader >= 0 && p.state.Leader != p.nodeID && (clientsEpoch == -1 || clientsEpoch == p.state.LeaderEpoch) &&
-		slices.Contains(p.state.Replicas, p.nodeID)
+		slices.Contains(p.state.Replicas, p.nodeID) && !p.state.Copy.Awaits(p.nodeID)
 }
 
 // Readable returns the followers from which a consumer can continue at the offset. The follower with the largest log is first. The

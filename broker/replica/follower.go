@@ -269,7 +269,7 @@ func (p *Partition) checkFollows(leaderEpoch int32) error {
 		return kerr.FencedLeaderEpoch
 	case leaderEpoch > p.state.LeaderEpoch:
 		return kerr.UnknownLeaderEpoch
-	case p.state.Leader == p.nodeID || p.state.Leader < 0:
+	case p.state.Leader == p.nodeID || p.state.Leader < 0 || p.state.Copy.Awaits(p.nodeID):
 		return kerr.NotLeaderForPartition
 	}
 	return nil

@@ -86,6 +86,9 @@ func (s *Set) LogEnd(t *metadata.Topic, partition int32) (epoch int32, end int64
 	if err != nil {
 		return -1, -1, true
 	}
+	if t.Partitions[partition].Copy.Awaits(s.opts.NodeID) {
+		return -1, 0, true
+	}
 	if epoch, ok = p.Log().LatestEpoch(); !ok {
 		epoch = -1
 	}

@@ -20,6 +20,9 @@ func (p *Partition) lead(s *metadata.PartitionState) error {
 	}, p.now())
 	p.hw.Unlock()
 	p.Log().Prove(math.MaxInt64)
+	if p.ledFrom = p.Log().Offsets().LogEnd; s.Copy.Foreign() || s.Copy.Awaits(p.nodeID) {
+		return nil
+	}
 	// After a restart this broker can become leader again in the same epoch as before. The log has that epoch already
 	// and must not change.
 	if latest, ok := p.Log().LatestEpoch(); ok && latest == s.LeaderEpoch {

@@ -36,6 +36,7 @@ type Partition struct {
 	// or fetch runs in an old epoch.
 	mu       sync.RWMutex
 	state    *metadata.PartitionState // never changed in place; usually a part of the image, because a copy would double the size of a Partition
+	ledFrom  int64                    // the log end when this broker began to lead
 	stopped  bool
 	yielding atomic.Bool // see YieldToTier; changes only under mu
 
@@ -151,7 +152,7 @@ func (p *Partition) setState(s *metadata.PartitionState) error {
 	}
 	p.state = s
 	if newEpoch || s.Leader != p.nodeID {
-		p.yielding.Store(s.Leader == p.nodeID && p.mustYield())
+		p.yielding.Store(s.Leader == p.nodeID && !s.Copy.Awaits(p.nodeID) && p.mustYield())
 	}
 	if s.Leader == p.nodeID {
 		p.changes.add(*before, *s)
@@ -217,7 +218,7 @@ func (p *Partition) checkLeaderLocked(callersEpoch int32) error {
 		return kerr.FencedLeaderEpoch
 	case callersEpoch > p.state.LeaderEpoch:
 		return kerr.UnknownLeaderEpoch
-	case p.state.Leader != p.nodeID || p.yielding.Load():
+	case p.state.Leader != p.nodeID || p.yielding.Load() || p.state.Copy.Awaits(p.nodeID):
 		return kerr.NotLeaderForPartition
 	}
 	return nil
@@ -267,6 +268,11 @@ func (p *Partition) AppendMarker(m Marker, callersEpoch int32) (Appended, error)
 // append calls the function `write` with the log and the leader epoch, if callersEpoch is the current epoch or -1. The parameter
 // `visible` is the number of bytes that become visible to waiters.
 func (p *Partition) append(callersEpoch int32, acks int16, visible int64, write func(log *logstore.Log, epoch int32) (logstore.AppendInfo, error)) (Appended, error) {
+	return p.appendAs(false, callersEpoch, acks, visible, write)
+}
+
+// appendAs is `append`. Only a mirror writes to a read-only partition, and it writes to no other.
+func (p *Partition) appendAs(mirror bool, callersEpoch int32, acks int16, visible int64, write func(log *logstore.Log, epoch int32) (logstore.AppendInfo, error)) (Appended, error) {
 	if err := p.prepareLeader(callersEpoch, (*logstore.Log).PrepareWrite); err != nil {
 		return Appended{}, err
 	}
@@ -274,6 +280,9 @@ func (p *Partition) append(callersEpoch int32, acks int16, visible int64, write 
 	defer p.mu.RUnlock()
 	if err := p.checkLeaderLocked(callersEpoch); err != nil {
 		return Appended{}, err
+	}
+	if p.state.Copy.ReadOnly() != mirror {
+		return Appended{}, ErrMirrored
 	}
 	if err := p.checkContact(); err != nil {
 		return Appended{}, err

@@ -94,6 +94,9 @@ func (s *Set) applyRoles(image *metadata.Image) {
 // broker led again in that epoch, its followers would truncate their logs, and committed records would be lost. So this broker waits:
 // the controller elects a leader in a new epoch before it unfences this broker.
 func (s *Set) applyRole(image *metadata.Image, p *Partition, state *metadata.PartitionState) {
+	if state.Copy.Awaits(s.opts.NodeID) {
+		s.uncleared.Store(true)
+	}
 	if own, _ := image.Broker(s.opts.NodeID); own.Unclean && state.Leader == s.opts.NodeID {
 		return
 	}

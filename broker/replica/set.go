@@ -60,6 +60,7 @@ type Set struct {
 	unknown metadata.PartitionState // of all partitions before their first Apply
 
 	outdatedBy atomic.Int64 // see Outdate
+	uncleared  atomic.Bool  // see WasUncleared
 
 	// applyMu allows one Apply at a time. It is taken before mu. While Apply opens logs, it holds applyMu, but must not
 	// hold mu.

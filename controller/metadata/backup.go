@@ -10,6 +10,7 @@ import (
 	"hash"
 	"hash/crc32"
 	"io"
+	"slices"
 
 	"blumfeld/controller/store"
 )
@@ -36,12 +37,13 @@ const maxBackupBytes = store.MaxTxnBytes
 // ErrBackup is wrapped by errors about the content of a backup.
 var ErrBackup = errors.New("not a complete backup of metadata")
 
-// WriteBackup writes all keys and values of the store to w, as they are at one revision.
+// WriteBackup writes all keys and values of the store to w, as they are at one revision. It leaves out the logins of mirrors.
 func WriteBackup(ctx context.Context, store store.Store, w io.Writer) error {
 	kvs, _, err := store.Range(ctx, "")
 	if err != nil {
 		return fmt.Errorf("read metadata: %w", err)
 	}
+	kvs = slices.DeleteFunc(kvs, isMirrorLogin)
 	out := bufio.NewWriter(w)
 	sum := crc32.New(castagnoli())
 	both := io.MultiWriter(out, sum) // bufio remembers the first error, and Flush returns it

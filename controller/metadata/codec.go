@@ -82,6 +82,8 @@ func decode(message []byte, targets into) error {
 			*to = f.int32()
 		case *int64:
 			*to = f.int64()
+		case *[]int32:
+			*to = f.ints()
 		case *string:
 			*to = string(f.bytes)
 		case *[]string:

@@ -23,6 +23,8 @@
 //	meta/join-tokens/<hash>                 when a token for --join expires
 //	meta/last-member                        the highest id that a member has had
 //	meta/members/<id>                       public key and address of one node of a joined cluster
+//	meta/mirror-logins/<name>               credentials of one mirror
+//	meta/mirrors/<name>                     settings of one mirror, as JSON
 //	meta/names/<name with . as _>           prevents two topics with colliding metric names
 //	meta/names/~<name in lower case>        the same for names that differ in case, if a log directory ignores case
 //	meta/nodes/<id>                         what one node can read, and its log directories

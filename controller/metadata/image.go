@@ -48,6 +48,8 @@ type Image struct {
 	lastMember lastMember
 
 	tiers tiers
+
+	mirrors, mirrorLogins *Table[[]byte]
 }
 
 // configRecord is the dynamic configuration of one resource.

@@ -82,6 +82,8 @@ type PartitionState struct {
 	Crashed []int32
 	// Offers says how long the logs of the replicas are. They are collected only if the replicas in Crashed are the best that is left.
 	Offers []Offer
+	// Copy is nil unless a mirror copies the partition, or has copied it. It is used from Format5 on.
+	Copy *Copy
 
 	ModRevision int64 // the store's revision of this state, for compare-and-swap
 }
@@ -113,7 +115,7 @@ func (p PartitionState) Equal(q PartitionState) bool {
 		p.Recovering == q.Recovering && p.Automatic == q.Automatic && slices.Equal(p.Replicas, q.Replicas) && slices.Equal(p.ISR, q.ISR) &&
 		slices.Equal(p.ELR, q.ELR) && p.ELRMin == q.ELRMin && slices.Equal(p.LastKnownELR, q.LastKnownELR) &&
 		slices.Equal(p.Adding, q.Adding) && slices.Equal(p.Removing, q.Removing) && slices.Equal(p.BeganEmpty, q.BeganEmpty) &&
-		slices.Equal(p.Awaited, q.Awaited) && slices.Equal(p.Crashed, q.Crashed) && slices.Equal(p.Offers, q.Offers)
+		slices.Equal(p.Awaited, q.Awaited) && slices.Equal(p.Crashed, q.Crashed) && slices.Equal(p.Offers, q.Offers) && p.Copy.equal(q.Copy)
 }
 
 // Reassigning reports whether a reassignment is in progress.

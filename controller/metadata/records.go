@@ -64,6 +64,9 @@ func (p PartitionState) Encode() []byte {
 		m = appendInt(m, 4, o.End)
 		b = appendBytes(b, 15, appendInt(m, 5, o.Start))
 	}
+	if p.Copy != nil {
+		b = appendBytes(b, 17, p.Copy.encode())
+	}
 	return appendBool(b, 16, p.Automatic)
 }
 
@@ -106,6 +109,8 @@ func decodePartitionState(v []byte, rev int64) (p PartitionState, err error) {
 			p.Offers = append(p.Offers, o)
 		case 16:
 			p.Automatic = f.bool()
+		case 17:
+			p.Copy, f.err = decodeCopy(f.bytes)
 		}
 	}
 	if p.ISR == nil {

@@ -148,6 +148,10 @@ func (e *imageEdit) apply(ev store.Event) {
 		err = applyTo(e, &e.next.members, membersPrefix, ev, decodeMember)
 	case strings.HasPrefix(key, joinTokensPrefix):
 		err = applyTo(e, &e.next.joinTokens, joinTokensPrefix, ev, decodeJoinToken)
+	case strings.HasPrefix(key, mirrorsPrefix):
+		err = applyTo(e, &e.next.mirrors, mirrorsPrefix, ev, undecoded)
+	case strings.HasPrefix(key, mirrorLoginsPrefix):
+		err = applyTo(e, &e.next.mirrorLogins, mirrorLoginsPrefix, ev, undecoded)
 	case key == LastMemberKey:
 		e.next.lastMember = decodeLastMember(ev.KV)
 	case key == tierOwnerKey:

@@ -45,6 +45,8 @@ func ForBucket(kv store.KV, keep func(setting string) bool) (value []byte, ok bo
 	switch key := kv.Key; {
 	case key == SecretKey, key == VotersKey, key == ControllerKey, key == rosterKey, NamesBroker(key), admitsNodes(key), strings.HasPrefix(key, nodesPrefix):
 		return nil, false
+	case isMirrorLogin(kv):
+		return nil, false
 	case strings.HasPrefix(key, brokerConfigsPrefix):
 		configs, err := decodeConfigs(kv.Value)
 		for name := range configs {

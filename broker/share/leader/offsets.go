@@ -32,7 +32,7 @@ func (p *Partition) committedEnd() (int64, error) {
 		}
 		log := p.replica.Log()
 		end := log.Offsets().HighWatermark
-		if _, start := log.EndOffsetForEpoch(p.epoch - 1); start <= end {
+		if p.replica.EpochStart() <= end {
 			return end, nil
 		}
 		select {

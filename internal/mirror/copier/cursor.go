@@ -1,0 +1,153 @@
+package copier
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/broker/replica"
+	"blumfeld/internal/mirror"
+	"blumfeld/protocol/batch"
+)
+
+// blindFor is how long a topic without an id may go unwatched. After that, it can be another one.
+const blindFor = 5 * time.Second
+
+// cursor is a track in one leader epoch of the source. Only its lane uses it.
+type cursor struct {
+	*track
+	leader      int32
+	sourceID    [16]byte
+	sourceEpoch int32
+
+	next, sent int64 // the offsets of the next fetch and of the last
+	compared   bool  // otherwise `next` is the last offset of the log
+	sourceEnd  int64
+	hollowTo   int64
+	goal       moment    // of the source; it becomes knowledge.fresh when the log reaches it
+	fed, seen  time.Time // when it last lacked nothing or got records; when the source last answered
+}
+
+func (c *cursor) place() place { return place{c.p.Topic(), c.p.ID()} }
+
+// take handles the source's answer for a partition. `alone` says that the request had no other.
+func (n *lane) take(ctx context.Context, c *cursor, p *kmsg.FetchResponseTopicPartition, asked time.Time, alone bool) error {
+	if p.ErrorCode != 0 {
+		return refusal(p.ErrorCode)
+	}
+	if p.HighWatermark < max(c.sourceEnd, 0) || p.HighWatermark > maxOffset || p.LogStartOffset > p.HighWatermark {
+		return fmt.Errorf("the source's end has moved from offset %d to %d", c.sourceEnd, p.HighWatermark)
+	}
+	end := c.end()
+	if c.sourceID == [16]byte{} && c.compared && !c.seen.IsZero() && time.Since(c.seen) > blindFor && p.LogStartOffset < end && c.next == end {
+		c.next, c.compared, c.seen = end-1, false, time.Time{}
+		return nil
+	}
+	c.sourceEnd = p.HighWatermark
+	c.learn(func(k *knowledge) { k.start, k.end = p.LogStartOffset, p.HighWatermark })
+	run, err := readBatches(p.RecordBatches, limits{from: c.next, end: p.HighWatermark, lastEpoch: c.lastEpoch(), epoch: c.sourceEpoch})
+	if err != nil {
+		return fmt.Errorf("the source's records at offset %d cannot be stored: %w", c.next, err)
+	}
+	hollow := alone && len(p.RecordBatches) == 0 && c.next < p.HighWatermark
+	if !c.compared {
+		if len(run) == 0 && !hollow {
+			return nil
+		}
+		if run, err = c.compare(run, end); err != nil {
+			return err
+		}
+		c.next, c.compared = end, true
+	}
+	if end == 0 || end < c.next { // the log has nothing that a purged tombstone or marker could belong to
+		c.learn(func(k *knowledge) { k.fresh = moment{asked.UnixMilli(), 0} })
+	} else if hollow && c.next < p.HighWatermark || hasHoles(run, c.next) {
+		if err := n.checkPurges(ctx, c); err != nil {
+			return err
+		}
+	}
+	if hollow {
+		c.hollowTo = p.HighWatermark
+	}
+	// A new copy takes its start only with its first records. Until then the source's retention does no harm.
+	if end < c.next && (len(run) > 0 || hollow || c.next == p.HighWatermark) {
+		if err := n.o.deleteTiered(ctx, c.track, c.next); err != nil {
+			return err
+		}
+		if err := c.p.SkipTo(c.next, c.epoch); err != nil {
+			return err
+		}
+	}
+	if len(run) == 0 {
+		return nil
+	}
+	appended, err := c.p.AppendMirrored(run, c.epoch)
+	if err != nil {
+		return fmt.Errorf("cannot append here: %w", err)
+	}
+	c.next = appended.LastOffset + 1
+	c.learn(func(k *knowledge) { k.bytes += int64(len(run)) })
+	if !c.p.Committed(appended) {
+		n.appended = append(n.appended, replica.Pending[struct{}]{Partition: c.p, Appended: appended})
+	}
+	return nil
+}
+
+// compare takes the source's batches from the log's last offset on, and returns those that the log lacks. Either side can have removed
+// the last batch. Then the leader epochs are all the proof.
+func (c *cursor) compare(run []byte, end int64) ([]byte, error) {
+	theirs, rest, err := batch.Next(run)
+	if err != nil || theirs.BaseOffset() >= end {
+		return run, nil
+	}
+	log := c.p.Log()
+	if log.Offsets().LogStart == end {
+		if theirs.LastOffset() >= end { // the log starts inside this batch
+			return run, nil
+		}
+		return rest, nil
+	}
+	s, err := log.Read(end-1, end, 0, true)
+	if err != nil {
+		return nil, err
+	}
+	own, err := s.AppendTo(nil)
+	if s.Release(); err != nil {
+		return nil, err
+	}
+	if theirs.LastOffset() != end-1 || len(own) > 0 && !sameBatch(own, theirs) {
+		return nil, stop(mirror.Diverged, "the source has other records than the copy at offset %d", end-1)
+	}
+	return rest, nil
+}
+
+// sameBatch reports whether two batches with the same last offset can be one, of which compaction has removed different records.
+func sameBatch(a, b batch.Batch) bool {
+	if a.LeaderEpoch() != b.LeaderEpoch() {
+		return false
+	}
+	if isWhole(a) && isWhole(b) && !a.HasDeleteHorizon() && !b.HasDeleteHorizon() {
+		return a.CRC() == b.CRC()
+	}
+	return a.Count() == 0 || b.Count() == 0 || a.ProducerID() == b.ProducerID() && a.BaseSequence() == b.BaseSequence()
+}
+
+// publish tells the track about a round in which the source has continued the log.
+func (c *cursor) publish(asked time.Time, current bool) {
+	c.seen = time.Now()
+	at := c.p.Log().Offsets()
+	c.learn(func(k *knowledge) {
+		k.agrees, k.hollowTo, k.contact, k.trouble, k.troubleSince = true, c.hollowTo, c.seen, "", time.Time{}
+		if k.fresh.end <= at.HighWatermark {
+			k.committed = k.fresh
+		}
+		if c.goal == (moment{}) && (current || c.next != c.sent) {
+			c.goal = moment{asked.UnixMilli(), c.sourceEnd}
+		}
+		if c.goal != (moment{}) && max(at.LogEnd, c.hollowTo) >= c.goal.end {
+			k.fresh, c.goal = moment{c.goal.at, min(c.goal.end, at.LogEnd)}, moment{}
+		}
+	})
+}

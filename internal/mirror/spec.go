@@ -1,0 +1,42 @@
+package mirror
+
+import (
+	"encoding/json"
+	"fmt"
+	"path"
+	"slices"
+)
+
+// Spec has the settings of a mirror. It is stored as JSON, and has no secrets.
+type Spec struct {
+	Name      string   `json:"name"`
+	From      []string `json:"from"`       // bootstrap addresses
+	ClusterID string   `json:"cluster_id"` // of the source; no other cluster is read
+	HasLogin  bool     `json:"has_login"`  // without the stored login, as after a restore, nothing is dialled
+
+	Topics      Patterns `json:"topics"`
+	Exclude     Patterns `json:"exclude,omitempty"`
+	FollowStart Patterns `json:"follow_start,omitempty"` // topics that lose their records when the source deletes them
+	Since       int64    `json:"since_ms,omitempty"`     // a copy begins at this Unix time; 0: at the source's log start
+	Rate        int64    `json:"rate,omitempty"`         // bytes per second for the whole cluster; 0: no limit
+	Paused      bool     `json:"paused"`
+}
+
+// Decode reads a stored Spec.
+func Decode(value []byte) (s Spec, err error) {
+	if err := json.Unmarshal(value, &s); err != nil {
+		return Spec{}, fmt.Errorf("the settings of the mirror are damaged: %w", err)
+	}
+	return s, nil
+}
+
+// Patterns are names with the wildcards of a shell.
+type Patterns []string
+
+// Match reports whether one of the patterns matches a name.
+func (p Patterns) Match(name string) bool {
+	return slices.ContainsFunc(p, func(pattern string) bool {
+		ok, _ := path.Match(pattern, name)
+		return ok
+	})
+}
