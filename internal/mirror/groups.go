@@ -1,0 +1,22 @@
+package mirror
+
+// GroupSettings is the part of a Spec about committed offsets.
+type GroupSettings struct {
+	Groups        Patterns `json:"groups,omitempty"` // none: all
+	ExcludeGroups Patterns `json:"exclude_groups,omitempty"`
+}
+
+// Group is a group of the source.
+type Group struct {
+	Name    string        `json:"name"`
+	Skipped string        `json:"skipped,omitempty"` // why its offsets are not copied
+	Offsets []GroupOffset `json:"offsets,omitempty"`
+}
+
+// GroupOffset has the committed offsets of a partition at both ends. -1 is none, or unknown.
+type GroupOffset struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Source    int64  `json:"source"`
+	Here      int64  `json:"here"`
+}

@@ -1,0 +1,80 @@
+package mirror
+
+import "time"
+
+// State sums up a partition, a topic or a mirror.
+type State string
+
+// The states. A topic or a mirror has the first of them that one of its partitions has.
+const (
+	Stopped   State = "stopped"
+	Paused    State = "paused"
+	Troubled  State = "troubled"
+	Promoting State = "promoting"
+	Copying   State = "copying"
+	CaughtUp  State = "caught-up"
+	Promoted  State = "promoted"
+)
+
+// List has all mirrors, without their partitions and the offsets of their groups.
+type List struct {
+	Mirrors []Status `json:"mirrors"`
+}
+
+// Status is how far a mirror is.
+type Status struct {
+	Spec Spec `json:"spec"`
+	Sum
+	BytesPerSecond int64         `json:"bytes_per_second"`
+	SecondsLeft    int64         `json:"seconds_left"`     // -1: unknown, or the lag does not shrink
+	Contact        time.Time     `json:"contact,omitzero"` // the last one with the source
+	Topics         []TopicStatus `json:"topics"`
+	Problems       []Note        `json:"problems,omitempty"` // stops and troubles
+	Extras
+}
+
+// Sum is the progress of some partitions, counted in offsets. It leaves out those whose ends are unknown.
+type Sum struct {
+	State   State   `json:"state"`
+	Copied  int64   `json:"copied"`
+	Lag     int64   `json:"lag"`
+	Percent float64 `json:"percent"`
+	Unknown int     `json:"unknown_partitions"`
+}
+
+// TopicStatus is how far a topic is.
+type TopicStatus struct {
+	Name string `json:"name"`
+	Sum
+	Partitions []PartitionStatus `json:"partitions,omitempty"`
+}
+
+// PartitionStatus is how far a partition is. After the promotion, End is the cut, and Lag is what the source has beyond it.
+type PartitionStatus struct {
+	Progress
+	State  State `json:"state"`
+	Leader int32 `json:"leader"`
+	Lag    int64 `json:"lag"` // -1: unknown
+	Stop   Stop  `json:"stop,omitempty"`
+}
+
+// Explain says what has happened.
+func (s Stop) Explain() string {
+	switch s {
+	case Diverged:
+		return "the source has lost records that the copy has"
+	case Recreated:
+		return "the source has another topic of this name now"
+	case Purged:
+		return "compaction at the source may have removed tombstones or markers that the copy lacks"
+	case Deleted:
+		return "the source has deleted records before they were copied"
+	}
+	return string(s)
+}
+
+// StopRemedy names the ways out for a topic with a stopped partition.
+func StopRemedy(mirror, topic string) string {
+	return "`blumfeld mirror resync " + mirror + "` copies it anew, and keeps the old log as a stray. `blumfeld mirror promote " + mirror + " " + topic +
+		" --force` makes it writable as it is."
+}
