@@ -79,8 +79,10 @@ func (l *link) run(ctx context.Context) {
 	for pause := firstRetry; ctx.Err() == nil; {
 		waiting := slices.DeleteFunc(slices.Clone(*l.tracks.Load()), func(t *track) bool { return t.inLane.Load() || t.ended.Load() })
 		if len(waiting) == 0 {
-			l.wake.wait(ctx, 0)
-			pause = firstRetry
+			calm := time.Now()
+			if l.wake.wait(ctx, 0); time.Since(calm) > longestRetry { // otherwise a lane can have failed again
+				pause = firstRetry
+			}
 			continue
 		}
 		for broker, cursors := range l.route(ctx, waiting) {
