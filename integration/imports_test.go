@@ -279,9 +279,10 @@ var everywhere = []string{"internal/background", "internal/backoff", "internal/h
 
 // allowedInTests lists additional packages that test files may import.
 var allowedInTests = map[string][]string{
-	"internal/tier/reader": {"controller", "controller/metadata", "controller/store", "internal/tier/keeper", "logstore/vfs"},
-	"internal/tier/estate": {"controller/store"},
-	"internal/tier/keeper": {"controller/store", "logstore/vfs"},
+	"internal/tier/reader":   {"controller", "controller/metadata", "controller/store", "internal/tier/keeper", "logstore/vfs"},
+	"internal/tier/estate":   {"controller/store"},
+	"internal/mirror/copier": {"controller/store", "logstore", "logstore/vfs"},
+	"internal/tier/keeper":   {"controller/store", "logstore/vfs"},
 
 	"broker/internal/evidence": {"broker/internal/trail"},
 
