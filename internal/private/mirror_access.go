@@ -1,0 +1,8 @@
+package private
+
+// The operations on the ACLs and schemas of mirrors.
+const (
+	MirrorACLs    Op = "mirror.acls"    // mirror.Confirm; mirror.ACLs
+	MirrorFence   Op = "mirror.fence"   // mirror.FenceCall; mirror.FenceRecord
+	ImportSchemas Op = "schemas.import" // between brokers: a part of another registry, for the leader of _schemas
+)
