@@ -47,6 +47,8 @@ var allowed = map[string][]string{
 	"internal/bucket/folder":   {"internal/atomicfile", "internal/bucket"},
 	"internal/bucket/s3":       {"internal/bucket"},
 	"internal/mirror":          {},
+	"internal/clientconfig":    {"broker/config", "security/certs"},
+	"internal/mirror/source":   {"broker/config", "broker/network", "internal/clientconfig", "internal/mirror", "protocol", "security/certs", "security/jaas", "security/login", "security/oauth", "security/sasl"},
 	"internal/mirror/copier":   {"broker/replica", "controller", "controller/metadata", "internal/mirror", "protocol/batch"},
 	"internal/tier":            {"internal/bucket"},
 	"internal/tier/reader":     {"broker/replica", "internal/bucket", "internal/tier", "logstore", "protocol/batch"},
@@ -119,8 +121,8 @@ var allowed = map[string][]string{
 	"broker/balance": {"admin/placement", "broker/config", "broker/peer", "controller", "controller/metadata"},
 
 	// The commands for a cluster are clients. They import no part of a broker, except the reader of properties.
-	"cli/call":          {"admin", "broker/config", "broker/config/provider", "broker/peer", "cli/internal/clientfile", "cli/terminal", "internal/verdict", "internal/verdict/survey", "security/certs", "security/jaas", "security/login"}, // peer logs in on a connection that then speaks HTTP
-	"cli/schemas":       {"admin", "broker/config", "cli/call", "cli/terminal", "internal/textfile", "schema", "schema/codec", "schema/registry"},                                                                                           // registry has the error codes and the names of subjects
+	"cli/call":          {"admin", "broker/config", "broker/config/provider", "broker/peer", "cli/internal/clientfile", "cli/terminal", "internal/clientconfig", "internal/mirror/source", "internal/verdict", "internal/verdict/survey", "security/certs", "security/jaas", "security/login"}, // peer logs in on a connection that then speaks HTTP
+	"cli/schemas":       {"admin", "broker/config", "cli/call", "cli/terminal", "internal/textfile", "schema", "schema/codec", "schema/registry"},                                                                                                                                              // registry has the error codes and the names of subjects
 	"internal/textfile": {},
 	"cli/terminal":      {},
 	"cli/group":         {"internal/verdict/survey", "internal/grouphistory", "admin", "cli/call", "cli/terminal"},

@@ -140,6 +140,7 @@ type walker struct {
 	tagMemory int64 // bytes that the unknown tagged fields need
 	tooLong   bool  // a string is too long
 	null      bool  // a non-nullable array is null
+	anyNull   bool  // each array may be null, as for kmsg
 
 	// used only by withoutUnknownTags
 	out      []byte
@@ -194,7 +195,7 @@ func (w *walker) field(f *field) {
 		switch {
 		case n > len(w.p):
 			w.fail() // each element takes at least one byte
-		case n < 0 && !w.bad && (!f.nullable || w.version < f.nullMin):
+		case n < 0 && !w.bad && !w.anyNull && (!f.nullable || w.version < f.nullMin):
 			w.null = true
 			w.fail()
 		}

@@ -1575,3 +1575,545 @@ var layouts = [...]request{
 		}},
 	},
 }
+
+// responseLayouts holds the layouts of the responses that a broker takes from other clusters.
+var responseLayouts = [...]request{
+	1: { // Fetch
+		flexible: 12,
+		body: layout{fields: []field{
+			{kind: kindFixed, min: 1, size: 4}, // ThrottleMillis
+			{kind: kindFixed, min: 7, size: 2}, // ErrorCode
+			{kind: kindFixed, min: 7, size: 4}, // SessionID
+			// Topics:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.FetchResponseTopic{}), elem: &layout{fields: []field{
+				{kind: kindString, until: 13},        // Topic
+				{kind: kindFixed, min: 13, size: 16}, // TopicID
+				// Partitions:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.FetchResponseTopicPartition{}), elem: &layout{fields: []field{
+					{kind: kindFixed, size: 4},         // Partition
+					{kind: kindFixed, size: 2},         // ErrorCode
+					{kind: kindFixed, size: 8},         // HighWatermark
+					{kind: kindFixed, min: 4, size: 8}, // LastStableOffset
+					{kind: kindFixed, min: 5, size: 8}, // LogStartOffset
+					// AbortedTransactions:
+					{kind: kindArray, min: 4, size: unsafe.Sizeof(kmsg.FetchResponseTopicPartitionAbortedTransaction{}), nullable: true, elem: &layout{fields: []field{
+						{kind: kindFixed, size: 8}, // ProducerID
+						{kind: kindFixed, size: 8}, // FirstOffset
+					}}},
+					{kind: kindFixed, min: 11, size: 4}, // PreferredReadReplica
+					{kind: kindBytes},                   // RecordBatches
+				},
+					tagged: []tagged{
+						// DivergingEpoch:
+						{0, field{kind: kindStruct, elem: &layout{fields: []field{
+							{kind: kindFixed, size: 4}, // Epoch
+							{kind: kindFixed, size: 8}, // EndOffset
+						}}}},
+						// CurrentLeader:
+						{1, field{kind: kindStruct, elem: &layout{fields: []field{
+							{kind: kindFixed, size: 4}, // LeaderID
+							{kind: kindFixed, size: 4}, // LeaderEpoch
+						}}}},
+						// SnapshotID:
+						{2, field{kind: kindStruct, elem: &layout{fields: []field{
+							{kind: kindFixed, size: 8}, // EndOffset
+							{kind: kindFixed, size: 4}, // Epoch
+						}}}},
+					}}},
+			}}},
+		},
+			tagged: []tagged{
+				// Brokers:
+				{0, field{kind: kindArray, size: unsafe.Sizeof(kmsg.FetchResponseBroker{}), elem: &layout{fields: []field{
+					{kind: kindFixed, size: 4}, // NodeID
+					{kind: kindString},         // Host
+					{kind: kindFixed, size: 4}, // Port
+					{kind: kindString},         // Rack
+				}}}},
+			}},
+	},
+	2: { // ListOffsets
+		flexible: 6,
+		body: layout{fields: []field{
+			{kind: kindFixed, min: 2, size: 4}, // ThrottleMillis
+			// Topics:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.ListOffsetsResponseTopic{}), elem: &layout{fields: []field{
+				{kind: kindString}, // Topic
+				// Partitions:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.ListOffsetsResponseTopicPartition{}), elem: &layout{fields: []field{
+					{kind: kindFixed, size: 4}, // Partition
+					{kind: kindFixed, size: 2}, // ErrorCode
+					{kind: kindArray, until: 1, size: unsafe.Sizeof(int64(0)), elem: &layout{item: true, fields: []field{{kind: kindFixed, size: 8}}}}, // OldStyleOffsets
+					{kind: kindFixed, min: 1, size: 8}, // Timestamp
+					{kind: kindFixed, min: 1, size: 8}, // Offset
+					{kind: kindFixed, min: 4, size: 4}, // LeaderEpoch
+				}}},
+			}}},
+		}},
+	},
+	3: { // Metadata
+		flexible: 9,
+		body: layout{fields: []field{
+			{kind: kindFixed, min: 3, size: 4}, // ThrottleMillis
+			// Brokers:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.MetadataResponseBroker{}), elem: &layout{fields: []field{
+				{kind: kindFixed, size: 4}, // NodeID
+				{kind: kindString},         // Host
+				{kind: kindFixed, size: 4}, // Port
+				{kind: kindString, min: 1}, // Rack
+			}}},
+			{kind: kindString, min: 2},         // ClusterID
+			{kind: kindFixed, min: 1, size: 4}, // ControllerID
+			// Topics:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.MetadataResponseTopic{}), elem: &layout{fields: []field{
+				{kind: kindFixed, size: 2},           // ErrorCode
+				{kind: kindString},                   // Topic
+				{kind: kindFixed, min: 10, size: 16}, // TopicID
+				{kind: kindFixed, min: 1, size: 1},   // IsInternal
+				// Partitions:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.MetadataResponseTopicPartition{}), elem: &layout{fields: []field{
+					{kind: kindFixed, size: 2},         // ErrorCode
+					{kind: kindFixed, size: 4},         // Partition
+					{kind: kindFixed, size: 4},         // Leader
+					{kind: kindFixed, min: 7, size: 4}, // LeaderEpoch
+					{kind: kindArray, size: unsafe.Sizeof(int32(0)), elem: &layout{item: true, fields: []field{{kind: kindFixed, size: 4}}}},         // Replicas
+					{kind: kindArray, size: unsafe.Sizeof(int32(0)), elem: &layout{item: true, fields: []field{{kind: kindFixed, size: 4}}}},         // ISR
+					{kind: kindArray, min: 5, size: unsafe.Sizeof(int32(0)), elem: &layout{item: true, fields: []field{{kind: kindFixed, size: 4}}}}, // OfflineReplicas
+				}}},
+				{kind: kindFixed, min: 8, size: 4}, // AuthorizedOperations
+			}}},
+			{kind: kindFixed, min: 8, until: 11, size: 4}, // AuthorizedOperations
+			{kind: kindFixed, min: 13, size: 2},           // ErrorCode
+		}},
+	},
+	9: { // OffsetFetch
+		flexible: 6,
+		body: layout{fields: []field{
+			{kind: kindFixed, min: 3, size: 4}, // ThrottleMillis
+			// Topics:
+			{kind: kindArray, until: 8, size: unsafe.Sizeof(kmsg.OffsetFetchResponseTopic{}), elem: &layout{fields: []field{
+				{kind: kindString}, // Topic
+				// Partitions:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.OffsetFetchResponseTopicPartition{}), elem: &layout{fields: []field{
+					{kind: kindFixed, size: 4},         // Partition
+					{kind: kindFixed, size: 8},         // Offset
+					{kind: kindFixed, min: 5, size: 4}, // LeaderEpoch
+					{kind: kindString},                 // Metadata
+					{kind: kindFixed, size: 2},         // ErrorCode
+				}}},
+			}}},
+			{kind: kindFixed, min: 2, until: 8, size: 2}, // ErrorCode
+			// Groups:
+			{kind: kindArray, min: 8, size: unsafe.Sizeof(kmsg.OffsetFetchResponseGroup{}), elem: &layout{fields: []field{
+				{kind: kindString}, // Group
+				// Topics:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.OffsetFetchResponseGroupTopic{}), elem: &layout{fields: []field{
+					{kind: kindString, min: 8, until: 10}, // Topic
+					{kind: kindFixed, min: 10, size: 16},  // TopicID
+					// Partitions:
+					{kind: kindArray, size: unsafe.Sizeof(kmsg.OffsetFetchResponseGroupTopicPartition{}), elem: &layout{fields: []field{
+						{kind: kindFixed, size: 4}, // Partition
+						{kind: kindFixed, size: 8}, // Offset
+						{kind: kindFixed, size: 4}, // LeaderEpoch
+						{kind: kindString},         // Metadata
+						{kind: kindFixed, size: 2}, // ErrorCode
+					}}},
+				}}},
+				{kind: kindFixed, size: 2}, // ErrorCode
+			}}},
+		}},
+	},
+	10: { // FindCoordinator
+		flexible: 3,
+		body: layout{fields: []field{
+			{kind: kindFixed, min: 1, size: 4},   // ThrottleMillis
+			{kind: kindFixed, until: 4, size: 2}, // ErrorCode
+			{kind: kindString, min: 1, until: 4}, // ErrorMessage
+			{kind: kindFixed, until: 4, size: 4}, // NodeID
+			{kind: kindString, until: 4},         // Host
+			{kind: kindFixed, until: 4, size: 4}, // Port
+			// Coordinators:
+			{kind: kindArray, min: 4, size: unsafe.Sizeof(kmsg.FindCoordinatorResponseCoordinator{}), elem: &layout{fields: []field{
+				{kind: kindString},         // Key
+				{kind: kindFixed, size: 4}, // NodeID
+				{kind: kindString},         // Host
+				{kind: kindFixed, size: 4}, // Port
+				{kind: kindFixed, size: 2}, // ErrorCode
+				{kind: kindString},         // ErrorMessage
+			}}},
+		}},
+	},
+	15: { // DescribeGroups
+		flexible: 5,
+		body: layout{fields: []field{
+			{kind: kindFixed, min: 1, size: 4}, // ThrottleMillis
+			// Groups:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeGroupsResponseGroup{}), elem: &layout{fields: []field{
+				{kind: kindFixed, size: 2}, // ErrorCode
+				{kind: kindString, min: 6}, // ErrorMessage
+				{kind: kindString},         // Group
+				{kind: kindString},         // State
+				{kind: kindString},         // ProtocolType
+				{kind: kindString},         // Protocol
+				// Members:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeGroupsResponseGroupMember{}), elem: &layout{fields: []field{
+					{kind: kindString},         // MemberID
+					{kind: kindString, min: 4}, // InstanceID
+					{kind: kindString},         // ClientID
+					{kind: kindString},         // ClientHost
+					{kind: kindBytes},          // ProtocolMetadata
+					{kind: kindBytes},          // MemberAssignment
+				}}},
+				{kind: kindFixed, min: 3, size: 4}, // AuthorizedOperations
+			}}},
+		}},
+	},
+	16: { // ListGroups
+		flexible: 3,
+		body: layout{fields: []field{
+			{kind: kindFixed, min: 1, size: 4}, // ThrottleMillis
+			{kind: kindFixed, size: 2},         // ErrorCode
+			// Groups:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.ListGroupsResponseGroup{}), elem: &layout{fields: []field{
+				{kind: kindString},         // Group
+				{kind: kindString},         // ProtocolType
+				{kind: kindString, min: 4}, // GroupState
+				{kind: kindString, min: 5}, // GroupType
+			}}},
+		}},
+	},
+	17: { // SASLHandshake
+		flexible: 32767,
+		body: layout{fields: []field{
+			{kind: kindFixed, size: 2}, // ErrorCode
+			{kind: kindArray, size: unsafe.Sizeof(""), elem: &layout{item: true, fields: []field{{kind: kindString}}}}, // SupportedMechanisms
+		}},
+	},
+	18: { // ApiVersions
+		flexible: 3,
+		body: layout{fields: []field{
+			{kind: kindFixed, size: 2}, // ErrorCode
+			// ApiKeys:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.ApiVersionsResponseApiKey{}), elem: &layout{fields: []field{
+				{kind: kindFixed, size: 2}, // ApiKey
+				{kind: kindFixed, size: 2}, // MinVersion
+				{kind: kindFixed, size: 2}, // MaxVersion
+			}}},
+			{kind: kindFixed, min: 1, size: 4}, // ThrottleMillis
+		},
+			tagged: []tagged{
+				// SupportedFeatures:
+				{0, field{kind: kindArray, size: unsafe.Sizeof(kmsg.ApiVersionsResponseSupportedFeature{}), elem: &layout{fields: []field{
+					{kind: kindString},         // Name
+					{kind: kindFixed, size: 2}, // MinVersion
+					{kind: kindFixed, size: 2}, // MaxVersion
+				}}}},
+				// FinalizedFeaturesEpoch:
+				{1, field{kind: kindFixed, size: 8}},
+				// FinalizedFeatures:
+				{2, field{kind: kindArray, size: unsafe.Sizeof(kmsg.ApiVersionsResponseFinalizedFeature{}), elem: &layout{fields: []field{
+					{kind: kindString},         // Name
+					{kind: kindFixed, size: 2}, // MaxVersionLevel
+					{kind: kindFixed, size: 2}, // MinVersionLevel
+				}}}},
+				// ZkMigrationReady:
+				{3, field{kind: kindFixed, size: 1}},
+			}},
+	},
+	23: { // OffsetForLeaderEpoch
+		flexible: 4,
+		body: layout{fields: []field{
+			{kind: kindFixed, min: 2, size: 4}, // ThrottleMillis
+			// Topics:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.OffsetForLeaderEpochResponseTopic{}), elem: &layout{fields: []field{
+				{kind: kindString}, // Topic
+				// Partitions:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.OffsetForLeaderEpochResponseTopicPartition{}), elem: &layout{fields: []field{
+					{kind: kindFixed, size: 2},         // ErrorCode
+					{kind: kindFixed, size: 4},         // Partition
+					{kind: kindFixed, min: 1, size: 4}, // LeaderEpoch
+					{kind: kindFixed, size: 8},         // EndOffset
+				}}},
+			}}},
+		}},
+	},
+	29: { // DescribeACLs
+		flexible: 2,
+		body: layout{fields: []field{
+			{kind: kindFixed, size: 4}, // ThrottleMillis
+			{kind: kindFixed, size: 2}, // ErrorCode
+			{kind: kindString},         // ErrorMessage
+			// Resources:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeACLsResponseResource{}), elem: &layout{fields: []field{
+				{kind: kindFixed, size: 1},         // ResourceType
+				{kind: kindString},                 // ResourceName
+				{kind: kindFixed, min: 1, size: 1}, // ResourcePatternType
+				// ACLs:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeACLsResponseResourceACL{}), elem: &layout{fields: []field{
+					{kind: kindString},         // Principal
+					{kind: kindString},         // Host
+					{kind: kindFixed, size: 1}, // Operation
+					{kind: kindFixed, size: 1}, // PermissionType
+				}}},
+			}}},
+		}},
+	},
+	32: { // DescribeConfigs
+		flexible: 4,
+		body: layout{fields: []field{
+			{kind: kindFixed, size: 4}, // ThrottleMillis
+			// Resources:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeConfigsResponseResource{}), elem: &layout{fields: []field{
+				{kind: kindFixed, size: 2}, // ErrorCode
+				{kind: kindString},         // ErrorMessage
+				{kind: kindFixed, size: 1}, // ResourceType
+				{kind: kindString},         // ResourceName
+				// Configs:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeConfigsResponseResourceConfig{}), elem: &layout{fields: []field{
+					{kind: kindString},                   // Name
+					{kind: kindString},                   // Value
+					{kind: kindFixed, size: 1},           // ReadOnly
+					{kind: kindFixed, until: 1, size: 1}, // IsDefault
+					{kind: kindFixed, min: 1, size: 1},   // Source
+					{kind: kindFixed, size: 1},           // IsSensitive
+					// ConfigSynonyms:
+					{kind: kindArray, min: 1, size: unsafe.Sizeof(kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{}), elem: &layout{fields: []field{
+						{kind: kindString},         // Name
+						{kind: kindString},         // Value
+						{kind: kindFixed, size: 1}, // Source
+					}}},
+					{kind: kindFixed, min: 3, size: 1}, // ConfigType
+					{kind: kindString, min: 3},         // Documentation
+				}}},
+			}}},
+		}},
+	},
+	35: { // DescribeLogDirs
+		flexible: 2,
+		body: layout{fields: []field{
+			{kind: kindFixed, size: 4},         // ThrottleMillis
+			{kind: kindFixed, min: 3, size: 2}, // ErrorCode
+			// Dirs:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeLogDirsResponseDir{}), elem: &layout{fields: []field{
+				{kind: kindFixed, size: 2}, // ErrorCode
+				{kind: kindString},         // Dir
+				// Topics:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeLogDirsResponseDirTopic{}), elem: &layout{fields: []field{
+					{kind: kindString}, // Topic
+					// Partitions:
+					{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeLogDirsResponseDirTopicPartition{}), elem: &layout{fields: []field{
+						{kind: kindFixed, size: 4}, // Partition
+						{kind: kindFixed, size: 8}, // Size
+						{kind: kindFixed, size: 8}, // OffsetLag
+						{kind: kindFixed, size: 1}, // IsFuture
+					}}},
+				}}},
+				{kind: kindFixed, min: 4, size: 8}, // TotalBytes
+				{kind: kindFixed, min: 4, size: 8}, // UsableBytes
+				{kind: kindFixed, min: 5, size: 1}, // IsCordoned
+			}}},
+		}},
+	},
+	36: { // SASLAuthenticate
+		flexible: 2,
+		body: layout{fields: []field{
+			{kind: kindFixed, size: 2},         // ErrorCode
+			{kind: kindString},                 // ErrorMessage
+			{kind: kindBytes},                  // SASLAuthBytes
+			{kind: kindFixed, min: 1, size: 8}, // SessionLifetimeMillis
+		}},
+	},
+	48: { // DescribeClientQuotas
+		flexible: 1,
+		body: layout{fields: []field{
+			{kind: kindFixed, size: 4}, // ThrottleMillis
+			{kind: kindFixed, size: 2}, // ErrorCode
+			{kind: kindString},         // ErrorMessage
+			// Entries:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeClientQuotasResponseEntry{}), nullable: true, elem: &layout{fields: []field{
+				// Entity:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeClientQuotasResponseEntryEntity{}), elem: &layout{fields: []field{
+					{kind: kindString}, // Type
+					{kind: kindString}, // Name
+				}}},
+				// Values:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeClientQuotasResponseEntryValue{}), elem: &layout{fields: []field{
+					{kind: kindString},         // Key
+					{kind: kindFixed, size: 8}, // Value
+				}}},
+			}}},
+		}},
+	},
+	50: { // DescribeUserSCRAMCredentials
+		flexible: 0,
+		body: layout{fields: []field{
+			{kind: kindFixed, size: 4}, // ThrottleMillis
+			{kind: kindFixed, size: 2}, // ErrorCode
+			{kind: kindString},         // ErrorMessage
+			// Results:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeUserSCRAMCredentialsResponseResult{}), elem: &layout{fields: []field{
+				{kind: kindString},         // User
+				{kind: kindFixed, size: 2}, // ErrorCode
+				{kind: kindString},         // ErrorMessage
+				// CredentialInfos:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo{}), elem: &layout{fields: []field{
+					{kind: kindFixed, size: 1}, // Mechanism
+					{kind: kindFixed, size: 4}, // Iterations
+				}}},
+			}}},
+		}},
+	},
+	60: { // DescribeCluster
+		flexible: 0,
+		body: layout{fields: []field{
+			{kind: kindFixed, size: 4},         // ThrottleMillis
+			{kind: kindFixed, size: 2},         // ErrorCode
+			{kind: kindString},                 // ErrorMessage
+			{kind: kindFixed, min: 1, size: 1}, // EndpointType
+			{kind: kindString},                 // ClusterID
+			{kind: kindFixed, size: 4},         // ControllerID
+			// Brokers:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeClusterResponseBroker{}), elem: &layout{fields: []field{
+				{kind: kindFixed, size: 4},         // NodeID
+				{kind: kindString},                 // Host
+				{kind: kindFixed, size: 4},         // Port
+				{kind: kindString},                 // Rack
+				{kind: kindFixed, min: 2, size: 1}, // IsFenced
+			}}},
+			{kind: kindFixed, size: 4}, // ClusterAuthorizedOperations
+		}},
+	},
+	61: { // DescribeProducers
+		flexible: 0,
+		body: layout{fields: []field{
+			{kind: kindFixed, size: 4}, // ThrottleMillis
+			// Topics:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeProducersResponseTopic{}), elem: &layout{fields: []field{
+				{kind: kindString}, // Topic
+				// Partitions:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeProducersResponseTopicPartition{}), elem: &layout{fields: []field{
+					{kind: kindFixed, size: 4}, // Partition
+					{kind: kindFixed, size: 2}, // ErrorCode
+					{kind: kindString},         // ErrorMessage
+					// ActiveProducers:
+					{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeProducersResponseTopicPartitionActiveProducer{}), elem: &layout{fields: []field{
+						{kind: kindFixed, size: 8}, // ProducerID
+						{kind: kindFixed, size: 4}, // ProducerEpoch
+						{kind: kindFixed, size: 4}, // LastSequence
+						{kind: kindFixed, size: 8}, // LastTimestamp
+						{kind: kindFixed, size: 4}, // CoordinatorEpoch
+						{kind: kindFixed, size: 8}, // CurrentTxnStartOffset
+					}}},
+				}}},
+			}}},
+		}},
+	},
+	65: { // DescribeTransactions
+		flexible: 0,
+		body: layout{fields: []field{
+			{kind: kindFixed, size: 4}, // ThrottleMillis
+			// TransactionStates:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeTransactionsResponseTransactionState{}), elem: &layout{fields: []field{
+				{kind: kindFixed, size: 2}, // ErrorCode
+				{kind: kindString},         // TransactionalID
+				{kind: kindString},         // State
+				{kind: kindFixed, size: 4}, // TimeoutMillis
+				{kind: kindFixed, size: 8}, // StartTimestamp
+				{kind: kindFixed, size: 8}, // ProducerID
+				{kind: kindFixed, size: 2}, // ProducerEpoch
+				// Topics:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeTransactionsResponseTransactionStateTopic{}), elem: &layout{fields: []field{
+					{kind: kindString}, // Topic
+					{kind: kindArray, size: unsafe.Sizeof(int32(0)), elem: &layout{item: true, fields: []field{{kind: kindFixed, size: 4}}}}, // Partitions
+				}}},
+			}}},
+		}},
+	},
+	66: { // ListTransactions
+		flexible: 0,
+		body: layout{fields: []field{
+			{kind: kindFixed, size: 4}, // ThrottleMillis
+			{kind: kindFixed, size: 2}, // ErrorCode
+			{kind: kindArray, size: unsafe.Sizeof(""), elem: &layout{item: true, fields: []field{{kind: kindString}}}}, // UnknownStateFilters
+			// TransactionStates:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.ListTransactionsResponseTransactionState{}), elem: &layout{fields: []field{
+				{kind: kindString},         // TransactionalID
+				{kind: kindFixed, size: 8}, // ProducerID
+				{kind: kindString},         // TransactionState
+			}}},
+		}},
+	},
+	69: { // ConsumerGroupDescribe
+		flexible: 0,
+		body: layout{fields: []field{
+			{kind: kindFixed, size: 4}, // ThrottleMillis
+			// Groups:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.ConsumerGroupDescribeResponseGroup{}), elem: &layout{fields: []field{
+				{kind: kindFixed, size: 2}, // ErrorCode
+				{kind: kindString},         // ErrorMessage
+				{kind: kindString},         // Group
+				{kind: kindString},         // State
+				{kind: kindFixed, size: 4}, // Epoch
+				{kind: kindFixed, size: 4}, // AssignmentEpoch
+				{kind: kindString},         // AssignorName
+				// Members:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.ConsumerGroupDescribeResponseGroupMember{}), elem: &layout{fields: []field{
+					{kind: kindString},         // MemberID
+					{kind: kindString},         // InstanceID
+					{kind: kindString},         // RackID
+					{kind: kindFixed, size: 4}, // MemberEpoch
+					{kind: kindString},         // ClientID
+					{kind: kindString},         // ClientHost
+					{kind: kindArray, size: unsafe.Sizeof(""), elem: &layout{item: true, fields: []field{{kind: kindString}}}}, // SubscribedTopics
+					{kind: kindString}, // SubscribedTopicRegex
+					// Assignment:
+					{kind: kindStruct, elem: &layout{fields: []field{
+						// TopicPartitions:
+						{kind: kindArray, size: unsafe.Sizeof(kmsg.AssignmentTopicPartition{}), elem: &layout{fields: []field{
+							{kind: kindFixed, size: 16}, // TopicID
+							{kind: kindString},          // Topic
+							{kind: kindArray, size: unsafe.Sizeof(int32(0)), elem: &layout{item: true, fields: []field{{kind: kindFixed, size: 4}}}}, // Partitions
+						}}},
+					}}},
+					// TargetAssignment:
+					{kind: kindStruct, elem: &layout{fields: []field{
+						// TopicPartitions:
+						{kind: kindArray, size: unsafe.Sizeof(kmsg.AssignmentTopicPartition{}), elem: &layout{fields: []field{
+							{kind: kindFixed, size: 16}, // TopicID
+							{kind: kindString},          // Topic
+							{kind: kindArray, size: unsafe.Sizeof(int32(0)), elem: &layout{item: true, fields: []field{{kind: kindFixed, size: 4}}}}, // Partitions
+						}}},
+					}}},
+					{kind: kindFixed, min: 1, size: 1}, // MemberType
+				}}},
+				{kind: kindFixed, size: 4}, // AuthorizedOperations
+			}}},
+		}},
+	},
+	90: { // DescribeShareGroupOffsets
+		flexible: 0,
+		body: layout{fields: []field{
+			{kind: kindFixed, size: 4}, // ThrottleMillis
+			// Groups:
+			{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeShareGroupOffsetsResponseGroup{}), elem: &layout{fields: []field{
+				{kind: kindString}, // GroupID
+				// Topics:
+				{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeShareGroupOffsetsResponseGroupTopic{}), elem: &layout{fields: []field{
+					{kind: kindString},          // Topic
+					{kind: kindFixed, size: 16}, // TopicID
+					// Partitions:
+					{kind: kindArray, size: unsafe.Sizeof(kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{}), elem: &layout{fields: []field{
+						{kind: kindFixed, size: 4},         // Partition
+						{kind: kindFixed, size: 8},         // StartOffset
+						{kind: kindFixed, size: 4},         // LeaderEpoch
+						{kind: kindFixed, min: 1, size: 8}, // Lag
+						{kind: kindFixed, size: 2},         // ErrorCode
+						{kind: kindString},                 // ErrorMessage
+					}}},
+				}}},
+				{kind: kindFixed, size: 2}, // ErrorCode
+				{kind: kindString},         // ErrorMessage
+			}}},
+		}},
+	},
+}

@@ -42,10 +42,11 @@ func (c *Call) Seeds() ([]string, error) {
 	if c.ConfigFile != "" { // a flag comes before a variable
 		first, second = second, first
 	}
-	return parseSeeds(cmp.Or(c.Brokers, first, second, defaultBroker))
+	return ParseSeeds(cmp.Or(c.Brokers, first, second, defaultBroker))
 }
 
-func parseSeeds(given string) (seeds []string, _ error) {
+// ParseSeeds turns a list of brokers into HOST:PORT.
+func ParseSeeds(given string) (seeds []string, _ error) {
 	for _, entry := range strings.FieldsFunc(given, func(r rune) bool { return r == ',' || r == ' ' }) {
 		address := entry
 		if _, rest, ok := strings.Cut(entry, "://"); ok {

@@ -1,10 +1,7 @@
 package call
 
 import (
-	"cmp"
 	"crypto/tls"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -14,6 +11,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/broker/config/provider"
 	"blumfeld/cli/internal/clientfile"
+	"blumfeld/internal/clientconfig"
 	"blumfeld/security/jaas"
 	"blumfeld/security/login"
 )
@@ -81,17 +79,12 @@ func (c *Config) HTTPS() (*tls.Config, error) {
 
 func newConfig(p config.Properties, java jaas.Java) (c *Config, err error) {
 	c = &Config{Properties: p}
-	for key := range p {
-		if strings.HasPrefix(key, "security.") && key != "security.protocol" && p[key] != "" {
-			return nil, fmt.Errorf("%s is not supported", key)
-		}
-	}
-	l := config.Listener{Protocol: strings.ToUpper(cmp.Or(strings.TrimSpace(p["security.protocol"]), "PLAINTEXT"))}
-	if !slices.Contains([]string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, l.Protocol) {
-		return nil, errors.New("security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
+	l, err := clientconfig.Listener(p)
+	if err != nil {
+		return nil, err
 	}
 	if l.HasTLS() {
-		if c.TLS, err = newTLS(withPrefix(p, "ssl.")); err != nil {
+		if c.TLS, err = newTLS(p); err != nil {
 			return nil, err
 		}
 	}
@@ -113,19 +106,10 @@ func withPrefix(p config.Properties, prefix string) config.Properties {
 	return p
 }
 
-// newTLS reads the keys ssl.*, which a client shares with a broker.
 func newTLS(p config.Properties) (*tls.Config, error) {
-	for _, key := range slices.Sorted(maps.Keys(p)) {
-		if known, _ := config.Known(key); !known {
-			return nil, fmt.Errorf("%s is not supported", key)
-		}
-	}
-	values, warnings, err := config.Parse(p)
+	stores, err := clientconfig.TLS(p)
 	if err != nil {
 		return nil, err
 	}
-	if len(warnings) > 0 {
-		return nil, fmt.Errorf("this value of %s is not supported", warnings[0].Key)
-	}
-	return values.TLS().Client()
+	return stores.Client()
 }

@@ -35,7 +35,7 @@ func (c *Call) chooseFile() (file, profile string, err error) {
 	if err != nil {
 		return "", "", Errorf(Usage, "the profile in %s: %v", path, err).Try("Write it again with blumfeld profile add %s --replace.", profile)
 	}
-	named, _ := parseSeeds(brokers) // Seeds reports the error
+	named, _ := ParseSeeds(brokers) // Seeds reports the error
 	var reason string
 	switch {
 	case c.ConfigFile != "":
@@ -64,7 +64,7 @@ func brokersOf(path string) ([]string, error) {
 	if p["bootstrap.servers"] == "" {
 		return nil, errors.New("it has no bootstrap.servers")
 	}
-	return parseSeeds(p["bootstrap.servers"])
+	return ParseSeeds(p["bootstrap.servers"])
 }
 
 // profile returns the name of the profile that Config has read, or "".

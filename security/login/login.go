@@ -30,6 +30,7 @@ type Config struct {
 	TokenURL     string
 	Client       oauth.Client // the module's options clientId, clientSecret and scope fill its gaps
 	SubjectClaim string       // "": sub
+	Tokens       oauth.Source // if set, no file or address is opened
 }
 
 // FromProperties reads the keys sasl.* of a client. Without sasl.jaas.config, it takes the section KafkaClient of Java's login file.
@@ -122,6 +123,9 @@ func (c Config) subjectClaim() string {
 }
 
 func (c Config) source() (oauth.Source, error) {
+	if c.Tokens != nil {
+		return c.Tokens, nil
+	}
 	options := c.Module.Options
 	if c.TokenURL == "" {
 		if key := "unsecuredLoginStringClaim_" + c.subjectClaim(); options[key] == "" {

@@ -44,6 +44,9 @@ func NewEndpoint(address string, options map[string]string) (Endpoint, error) {
 	}}}, nil
 }
 
+// Through returns an endpoint that is reached only through a client. So it is never a file.
+func (e Endpoint) Through(client *http.Client) Endpoint { return Endpoint{e.url, client} }
+
 func stores(options map[string]string) certs.Config {
 	store := func(prefix string) certs.Store {
 		return certs.Store{Type: cmp.Or(options[prefix+"type"], "JKS"), Location: options[prefix+"location"], Password: options[prefix+"password"]}
