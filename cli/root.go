@@ -19,6 +19,7 @@ import (
 	"blumfeld/cli/group"
 	"blumfeld/cli/internal/checkup"
 	"blumfeld/cli/internal/faults"
+	"blumfeld/cli/internal/mirrors"
 	"blumfeld/cli/kafkatools"
 	"blumfeld/cli/records"
 	"blumfeld/cli/schemas"
@@ -85,7 +86,7 @@ func clusterCommands(c *call.Call) []*cobra.Command {
 	commands = append(commands, group.Command(c))
 
 	// cluster:
-	commands = append(commands, cluster.Command(c), checkup.Command(c))
+	commands = append(commands, cluster.Command(c), checkup.Command(c), mirrors.Command(c))
 
 	commands = append(commands, faults.Command(c), faults.ResetCommand(c))
 
