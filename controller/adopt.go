@@ -85,7 +85,7 @@ func (c *Controller) ReserveProducerIDs(ctx context.Context, next int64) error {
 		if p.Next >= next {
 			return nil, nil, nil
 		}
-		p.Next = next
+		p.Next = awayFrom(next)
 		return []store.Cond{store.IfRevision(metadata.ProducerIDsKey, p.ModRevision)}, []store.Op{store.Put(metadata.ProducerIDsKey, p.Encode())}, nil
 	})
 	if err == nil {

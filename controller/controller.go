@@ -271,7 +271,7 @@ func nextProducerIDs(img *metadata.Image, broker int32, epoch int64) (first int6
 		return 0, store.Op{}, refuse(kerr.UnknownServerError, "Exhausted all producerIds as the next block's end producerId "+
 			"has exceeded the int64 type limit")
 	}
-	next := metadata.ProducerIDs{Next: first + ProducerIDBlockSize, Broker: broker, Epoch: epoch}
+	next := metadata.ProducerIDs{Next: first + ProducerIDBlockSize, Broker: broker, Epoch: epoch, Mirrored: img.ProducerIDs().Mirrored}
 	return first, store.Put(metadata.ProducerIDsKey, next.Encode()), nil
 }
 

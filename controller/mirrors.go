@@ -18,7 +18,11 @@ func (c *Controller) ChangeMirrors(ctx context.Context, decide func(*metadata.Im
 		if img.Format() < metadata.Format5 {
 			return nil, nil, refuse(kerr.UnsupportedVersion, "The cluster still has the format of an older version, which has no mirrors. Finish the update first.")
 		}
-		return decide(img)
+		conds, ops, err := decide(img)
+		if err != nil || len(ops) == 0 {
+			return conds, ops, err
+		}
+		return withDistinctProducerIDs(img, conds, ops)
 	})
 	if err == nil {
 		_, err = c.WaitRevision(ctx, rev)
@@ -95,7 +99,11 @@ func (c *Controller) planMirrored(img *metadata.Image, mirror string, m Mirrored
 // here, so even the replicas of a new partition must first say that they have no other log.
 func (c *Controller) NewCopy(p metadata.PartitionState, mirror string, ownID bool, leaderEpoch int32) metadata.PartitionState {
 	p.LeaderEpoch, p.Offers = max(p.LeaderEpoch+1, leaderEpoch), nil
-	p.Copy = &metadata.Copy{Mirror: mirror, OwnID: ownID, Uncleared: p.Replicas, FreshAt: c.opts.Now().UnixMilli()}
+	began := max(c.opts.Now().UnixMilli(), 1)
+	if p.Copy != nil {
+		began = max(began, p.Copy.Began+1)
+	}
+	p.Copy = &metadata.Copy{Mirror: mirror, Began: began, OwnID: ownID, Uncleared: p.Replicas, FreshAt: c.opts.Now().UnixMilli()}
 	return p
 }
 
@@ -122,6 +130,9 @@ func (c *Controller) ChangeCopies(ctx context.Context, changes []CopyChange) (er
 		}
 		if changes[i].Edit(&next); next.Equal(t.Partitions[n]) {
 			return nil
+		}
+		if t.Partitions[n].Copy.ReadOnly() && next.Copy != nil && !next.Copy.ReadOnly() {
+			next.Copy.PromotedAt = c.opts.Now().UnixMilli()
 		}
 		next.PartitionEpoch++
 		return planPartition(img, t, n, next)

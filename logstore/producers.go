@@ -52,6 +52,11 @@ func (l *Log) BeginVerification(producerID int64, epoch int16, firstSequence int
 // with transaction.version 2); kerr.TransactionCoordinatorFenced if a newer coordinator has written a marker;
 // kerr.InvalidTxnState if m.OpenBefore does not match the open transaction; kerr.KafkaStorageError.
 func (l *Log) AppendMarker(m Marker, leaderEpoch int32) (AppendInfo, error) {
+	return l.AppendMarkerAfter(0, m, leaderEpoch)
+}
+
+// AppendMarkerAfter is AppendMarker for a log whose offsets below `cut` come from another cluster. Its coordinators do not fence ours.
+func (l *Log) AppendMarkerAfter(cut int64, m Marker, leaderEpoch int32) (AppendInfo, error) {
 	cfg, now := l.cfg.Load(), l.dir.nowMs()
 	b := producer.MarkerBatch(m, now)
 	if err := l.prepareWrite(len(b)); err != nil {
@@ -65,6 +70,7 @@ func (l *Log) AppendMarker(m Marker, leaderEpoch int32) (AppendInfo, error) {
 	}
 	err := l.locked(func() error {
 		info.LogStart = l.logStart.Load()
+		l.producers.ForgetCoordinator(m.ProducerID, cut)
 		if err := l.producers.CheckMarker(m); err != nil {
 			return fmt.Errorf("%s: %w", l.tp.name(), err)
 		}

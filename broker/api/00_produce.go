@@ -104,7 +104,9 @@ func produce(ctx context.Context, d *Deps, r *Request) Reply {
 			}
 			if err != nil {
 				refuse(leaders, op, name, err)
-				if !byRule(err) {
+				if err == replica.ErrMirrored {
+					r.Evidence.WritesToMirror(name, r.Received)
+				} else if !byRule(err) {
 					r.Evidence.Refused(in, name, p.Records, op, r.Received)
 				}
 				failed = err
@@ -217,9 +219,6 @@ func produceOne(ctx context.Context, d *Deps, schemas *schemaCheck, version, ack
 	}
 	at, err := partition.Append(b, acks, v)
 	if err != nil {
-		if err == replica.ErrMirrored {
-			op.ErrorMessage = message(err)
-		}
 		if refusedByLog(err) {
 			op.LogStartOffset = partition.Offsets().LogStart
 		}
@@ -257,6 +256,9 @@ func hostedPartition(d *Deps, topic string, id replica.TopicID, byID bool, parti
 // refuse writes an error into the response for one partition.
 func refuse(leaders *newLeaders, op *kmsg.ProduceResponseTopicPartition, topic string, err error) {
 	op.ErrorCode = code(err)
+	if err == replica.ErrMirrored || err == replica.ErrNamesake {
+		op.ErrorMessage = message(err)
+	}
 	if records, ok := errors.AsType[*batch.RecordErrors](err); ok {
 		op.ErrorMessage = message(err)
 		for _, e := range records.Records {

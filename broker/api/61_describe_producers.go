@@ -57,6 +57,9 @@ func activeProducers(d *Deps, topic string, partition int32) (out []kmsg.Describ
 		a.ProducerID, a.ProducerEpoch = s.ProducerID, int32(s.Epoch)
 		a.LastSequence, a.LastTimestamp = s.LastSequence, s.LastTimestamp
 		a.CoordinatorEpoch, a.CurrentTxnStartOffset = s.CoordinatorEpoch, s.CurrentTxnStartOffset
+		if p.State().Copy.ReadOnly() { // Deviation: tools would call the source's transaction hanging, because no coordinator here knows it
+			a.CurrentTxnStartOffset = -1
+		}
 		out = append(out, a)
 	}
 	return out, nil

@@ -13,6 +13,9 @@ import (
 // It asks for the next block when only a tenth of the current block is left, so producers
 // rarely wait for the store. It holds no lock while it waits for the store.
 type ProducerIDs struct {
+	// Ambiguous reports whether a reserved id must no longer be used. It can be nil.
+	Ambiguous func(id int64) bool
+
 	blocks  ProducerIDBlocks
 	ctx     context.Context // cancelled by Close; ends the requests to the store
 	cancel  context.CancelFunc
@@ -63,7 +66,9 @@ func (p *ProducerIDs) Close() {
 func (p *ProducerIDs) Next(ctx context.Context) (int64, error) {
 	for {
 		id, ok, fetch := p.take()
-		if ok {
+		if ok && p.Ambiguous != nil && p.Ambiguous(id) {
+			continue
+		} else if ok {
 			return id, nil
 		}
 		if fetch == nil {

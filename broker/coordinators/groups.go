@@ -30,6 +30,7 @@ func (c *Coordinators) newGroups() {
 			}
 			return group.TopicID{}, false
 		},
+		Mirrors:     mirrors{c.opts.Controller},
 		SyncTopics:  c.opts.Cluster.Sync,
 		Topics:      func() group.Topics { return api.GroupTopics{Image: c.opts.Controller.Image()} },
 		Consumers:   c.opts.Live.ConsumerGroups(),

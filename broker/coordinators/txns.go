@@ -17,12 +17,16 @@ import (
 // newTxns creates the transaction coordinator. The coordinator refuses all requests until startTxns is called.
 func (c *Coordinators) newTxns() {
 	c.Producers = api.NewProducerIDs(c.opts.Controller)
+	c.Producers.Ambiguous = func(id int64) bool { return c.opts.Controller.Image().ProducerIDs().Ambiguous(id) }
 	c.Markers = markers.NewInCluster(c.opts.Set, c.Groups, markers.Cluster{
 		NodeID:  c.nodeID,
 		Timeout: settings.RequestTimeout(c.opts.Values),
 		Alone:   c.opts.Cluster.Alone,
 		Write: func(ctx context.Context, broker int32, m txn.Markers) []error {
 			return markers.Send(ctx, c.opts.Brokers, broker, m)
+		},
+		Mirrored: func(ctx context.Context, topic string, partition int32) bool {
+			return c.opts.Cluster.Sync(ctx) == nil && mirrors{c.opts.Controller}.copyOf(topic, partition).ReadOnly()
 		},
 		Exists: func(ctx context.Context, topic string, partition int32) (bool, error) {
 			return metadata.HasPartition(ctx, c.opts.Store, topic, partition)
@@ -35,6 +39,7 @@ func (c *Coordinators) newTxns() {
 		Config:             settings.Txns(c.opts.Values),
 		Markers:            c.Markers,
 		NextProducerID:     c.Producers.Next,
+		Ambiguous:          c.Producers.Ambiguous,
 		TransactionVersion: func() int16 { return c.opts.Controller.Image().FeatureLevel(controller.TransactionVersion) },
 		Now:                c.opts.Now,
 		Logger:             c.opts.Logger,

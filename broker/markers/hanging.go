@@ -61,7 +61,7 @@ type openTxn struct {
 func openTxns(set *replica.Set) (open []openTxn) {
 	for p := range set.All() {
 		at := p.Log().Offsets()
-		if at.LastStable == at.HighWatermark || p.CheckLeader(-1) != nil {
+		if at.LastStable == at.HighWatermark || p.CheckLeader(-1) != nil || p.State().Copy.ReadOnly() { // the source ends those of a mirror
 			continue
 		}
 		for _, producer := range p.Log().Producers() {

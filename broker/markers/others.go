@@ -22,6 +22,8 @@ type Cluster struct {
 	Write func(ctx context.Context, broker int32, m txn.Markers) []error
 	// Exists reads from the metadata store whether a partition exists now. This broker's image may be older.
 	Exists func(ctx context.Context, topic string, partition int32) (bool, error)
+	// Mirrored reports whether the metadata store confirms that a partition is read-only. It can be nil.
+	Mirrored func(ctx context.Context, topic string, partition int32) bool
 }
 
 // writeEverywhere is like Writer.Write, but it also writes markers to partitions that other brokers lead. If a leader changes during the call, the
@@ -64,6 +66,9 @@ func (w *Writer) writeEverywhere(ctx context.Context, m txn.Markers) []error {
 	}
 	writing.Wait()
 	for i, tp := range m.Partitions {
+		if errors.Is(errs[i], kerr.UnsupportedForMessageFormat) && w.cluster.Mirrored != nil && !w.cluster.Mirrored(ctx, tp.Topic, tp.Partition) {
+			errs[i] = kerr.NotLeaderForPartition // a deposed leader can have missed the promotion
+		}
 		// ErrDeleted means only that this broker's image does not have the partition. Perhaps the topic is new, and this broker
 		// has just become the transaction coordinator. The coordinator does not write the marker again after ErrDeleted. If the
 		// partition exists, the transaction would then stay open in it forever. So ask the metadata store whether the partition

@@ -107,6 +107,7 @@ func (w *Writer) Close() {
 //
 //   - nil: the marker is written.
 //   - [txn.ErrDeleted]: the partition does not exist.
+//   - UNSUPPORTED_FOR_MESSAGE_FORMAT: the partition is a read-only mirror. A coordinator does not try again.
 //   - REQUEST_TIMED_OUT: ctx ended first. It is unknown whether the marker was written.
 //   - any other Kafka error of the partition or the group coordinator.
 func (w *Writer) Write(ctx context.Context, m txn.Markers) []error {
@@ -131,6 +132,9 @@ func (w *Writer) Write(ctx context.Context, m txn.Markers) []error {
 			continue
 		}
 		at, err := p.AppendMarker(marker, -1)
+		if err == replica.ErrMirrored { // the transaction's records were set aside with the old log
+			err = kerr.UnsupportedForMessageFormat
+		}
 		if errs[i] = err; err == nil {
 			appended = append(appended, pending{Partition: p, Appended: at, Result: i})
 		}

@@ -42,6 +42,25 @@ func appendValue(dst []byte, r *group.OffsetRecord) []byte {
 	return value.AppendTo(dst)
 }
 
+// claimHeader has OffsetRecord.Claim. Not every version of the value has tagged fields, and other readers ignore a header.
+const claimHeader = "mirror"
+
+func headersOf(r *group.OffsetRecord) (h batch.Headers, size int) {
+	if r.Claim == 0 {
+		return h, 0
+	}
+	return batch.NewHeaders(batch.Header{Key: claimHeader, Value: binary.BigEndian.AppendUint64(nil, uint64(r.Claim))}), 1 + len(claimHeader) + 1 + 8
+}
+
+func claimOf(h batch.Headers) int64 {
+	for key, value := range h.All() {
+		if string(key) == claimHeader && len(value) == 8 {
+			return int64(binary.BigEndian.Uint64(value))
+		}
+	}
+	return 0
+}
+
 // decode reads a committed offset from a record. ok is false if the record has something else. The key begins with a version: 0 and 1
 // are committed offsets, higher versions are groups and their members. The strings of r share the memory of the record.
 func decode(rec batch.Record) (r group.OffsetRecord, ok bool, err error) {
@@ -66,6 +85,9 @@ func decode(rec batch.Record) (r group.OffsetRecord, ok bool, err error) {
 	var value kmsg.OffsetCommitValue
 	if err := value.UnsafeReadFrom(rec.Value); err != nil {
 		return r, false, fmt.Errorf("%w: value: %w", errMalformed, err)
+	}
+	if rec.Headers.Len() > 0 {
+		r.Claim = claimOf(rec.Headers)
 	}
 	if value.Version < 3 {
 		value.LeaderEpoch = -1

@@ -91,10 +91,11 @@ func (b *buffer) add(records []group.OffsetRecord, maxBytes int) int {
 			b.value = appendValue(b.value[:0], r)
 			value = b.value
 		}
-		if i > 0 && b.builder.Size()+len(b.key)+len(value)+recordOverhead > maxBytes {
+		headers, size := headersOf(r)
+		if i > 0 && b.builder.Size()+len(b.key)+len(value)+size+recordOverhead > maxBytes {
 			return i
 		}
-		b.builder.Add(batch.Record{Timestamp: r.TimeMs, Key: b.key, Value: value})
+		b.builder.Add(batch.Record{Timestamp: r.TimeMs, Key: b.key, Value: value, Headers: headers})
 	}
 	return len(records)
 }

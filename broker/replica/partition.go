@@ -53,6 +53,7 @@ type Partition struct {
 	start   startState
 	backlog backlog
 	trail   trail.Trail
+	turns   atomic.Pointer[turns] // nil until a producer has to keep its turn
 }
 
 // Trail returns the memory of when clients have written to this replica.
@@ -242,9 +243,21 @@ type (
 // sync. v comes from BeginVerification if the batch is the first of a transaction, and is zero otherwise. The caller
 // then waits with [WaitAll].
 func (p *Partition) Append(b batch.Batch, acks int16, v Verification) (Appended, error) {
-	return p.append(-1, acks, int64(len(b)), func(log *logstore.Log, epoch int32) (logstore.AppendInfo, error) {
+	a, err := p.append(-1, acks, int64(len(b)), func(log *logstore.Log, epoch int32) (logstore.AppendInfo, error) {
+		if p.overtakes(b) {
+			return logstore.AppendInfo{}, errOvertakes
+		}
 		return log.WriteAsLeader(b, epoch, v)
 	})
+	if (err != nil || a.Duplicate) && p.ambiguous(b.ProducerID()) {
+		err = p.checkNamesake(b, a, err)
+	}
+	if err == nil {
+		p.endTurn(b.ProducerID())
+	} else if err == ErrMirrored {
+		p.keepTurn(b.ProducerID(), b.ProducerEpoch(), b.BaseSequence())
+	}
+	return a, err
 }
 
 // AppendAsCoordinator appends a batch from one of the broker's own coordinators, like Append with acks -1. callersEpoch is the
@@ -261,6 +274,9 @@ func (p *Partition) AppendAsCoordinator(b batch.Batch, callersEpoch int32, v Ver
 func (p *Partition) AppendMarker(m Marker, callersEpoch int32) (Appended, error) {
 	// The marker makes the whole transaction visible to readers of committed data.
 	return p.append(callersEpoch, -1, enoughForAll, func(log *logstore.Log, epoch int32) (logstore.AppendInfo, error) {
+		if c := p.state.Copy; c != nil && p.ambiguous(m.ProducerID) {
+			return log.AppendMarkerAfter(c.Cut+int64(c.Aborts), m, epoch)
+		}
 		return log.AppendMarker(m, epoch)
 	})
 }
@@ -319,7 +335,13 @@ func (p *Partition) BeginVerification(producerID int64, epoch int16, firstSequen
 	if err := p.checkLeaderLocked(-1); err != nil {
 		return Verification{}, false, err
 	}
-	return p.Log().BeginVerification(producerID, epoch, firstSequence, implicitAdd)
+	if p.state.Copy.ReadOnly() {
+		p.keepTurn(producerID, epoch, firstSequence)
+		return Verification{}, false, ErrMirrored
+	}
+	v, needed, err = p.Log().BeginVerification(producerID, epoch, firstSequence, implicitAdd)
+	// A producer of the source must not write into the open transaction of its namesake. Only the coordinator can tell them apart.
+	return v, needed || err == nil && p.state.Copy != nil && p.ambiguous(producerID), err
 }
 
 // EnoughInSync reports whether enough replicas are in sync for writes with acks=all; see isr.Replicas.Enough.

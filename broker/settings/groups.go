@@ -121,7 +121,7 @@ func (l *Live) DeadLetterQueue(image *metadata.Image, group string) deadletter.Q
 		Create: config.ErrorsDeadLetterQueueAutoCreateTopicsEnable.Of(values),
 	}
 	if t, ok := image.Topic(q.Topic); ok {
-		q.Partitions = int32(len(t.Partitions))
+		q.Partitions, q.Mirrored = int32(len(t.Partitions)), t.Mirrored()
 		q.Enabled = config.TopicErrorsDeadLetterQueueGroupEnable.Of(values, t.Configs)
 		q.MaxBytes = config.TopicMaxMessageBytes.Of(values, t.Configs)
 	}

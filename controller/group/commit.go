@@ -20,7 +20,7 @@ func (r *CommitRequest) handle(s *core, w *waiter[CommitResponse]) {
 	switch {
 	case err != nil:
 	case g == nil && r.Generation >= 0:
-		err = kerr.GroupIDNotFound
+		err = s.noGroup()
 	case g != nil && g.mustStoreBefore(r) && s.waitForChanges(g, w):
 		return
 	case g != nil:
@@ -88,6 +88,7 @@ func (s *core) checkOffsets(r *CommitRequest, records []OffsetRecord) ([]error, 
 	if r.RetentionMs != nil {
 		expireMs = nowMs + min(max(*r.RetentionMs, 0), math.MaxInt64-nowMs) // in Kafka a very long retention overflows, and the offset expires
 	}
+	mirrored := s.mirrored()
 	for i, o := range r.Offsets {
 		switch {
 		case len(o.Metadata) > math.MaxInt16, len(o.Metadata) > limit && javaLength(o.Metadata) > limit:
@@ -99,6 +100,9 @@ func (s *core) checkOffsets(r *CommitRequest, records []OffsetRecord) ([]error, 
 				o.TopicID, o.LeaderEpoch = TopicID{}, -1 // the log cannot store them together with ExpireMs
 			}
 			records = append(records, OffsetRecord{Group: r.Group, OffsetToCommit: o, TimeMs: nowMs, ExpireMs: expireMs})
+			if mirrored {
+				records[len(records)-1].Claim = s.opts.Mirrors.Copy(o.Topic, o.Partition).Began
+			}
 		}
 	}
 	return errs, records

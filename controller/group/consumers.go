@@ -79,6 +79,8 @@ func (s *core) newConsumers(g *group, r *ConsumerHeartbeatRequest) (*consumerKin
 	joins := r.Epoch == 0
 	m, classic := kindOf[*classicKind](g)
 	switch {
+	case s.crossesOver(g, r.Epoch):
+		return nil, kerr.UnknownMemberID
 	case g == nil && r.Epoch < 0:
 		return nil, notFound("Group %s not found.", r.Group)
 	case g == nil && !joins:

@@ -41,6 +41,7 @@ type Options struct {
 	Parts func() bool
 	// MaxMessageBytes returns max.message.bytes of the OffsetLog. As in Kafka, it limits the size of groups. nil: Kafka's default.
 	MaxMessageBytes func() int
+	Mirrors         Mirrors // nil: there are none
 }
 
 // Coordinator coordinates groups. Any goroutine may call its methods, and they do not wait for the store. A method that

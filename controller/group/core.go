@@ -34,6 +34,8 @@ type core struct {
 	now        time.Time       // time of this turn
 	stateEpoch int32           // the highest epoch with which this process has initialized the state of a share partition
 
+	finals map[TopicPartition]finalCopy
+
 	book       grouphistory.Book
 	software   string // of the client whose join or heartbeat is being handled
 	connection uint64 // likewise

@@ -7,6 +7,7 @@ import "time"
 // long as a group has pending offsets, the group does not expire. If a partition has a pending offset, the group's committed
 // offset for this partition does not expire either.
 func (s *core) expire() {
+	s.expireFinals()
 	s.appendGathered() // otherwise an offset could expire although the current batch has a newer commit for the same partition
 	for _, g := range s.groups {
 		if !g.failed && !g.dead && !g.work.queued && !s.batch.has(g) && g.partition.committing[g.id] == 0 {
@@ -29,7 +30,7 @@ func (s *core) expireOffsets(g *group) {
 				if o.expires {
 					over = s.now.UnixMilli() >= o.timeMs
 				}
-				if !ok || !over || t.isPending(id, o.slot) {
+				if !ok || !over || t.isPending(id, o.slot) || s.keptByMirror(id.topic, id.partition(o.slot), retention) {
 					allExpired = false
 					continue
 				}

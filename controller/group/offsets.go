@@ -33,7 +33,8 @@ type latestGroup struct {
 // groupOffsets has the offsets of one group. A group without offsets is not in the table.
 type groupOffsets struct {
 	committed blocks
-	pending   map[int64]blocks // by producer id; nil: none; each element has at least one offset
+	pending   map[int64]blocks         // by producer id; nil: none; each element has at least one offset
+	claims    map[TopicPartition]int64 // OffsetRecord.Claim of the newest records that have one
 }
 
 func newOffsetTable() *offsetTable {
@@ -54,6 +55,7 @@ func (t *offsetTable) Record(producerID int64, r *OffsetRecord) {
 		}
 		t.latest = latestGroup{r.Group, g}
 	}
+	g.claim(r)
 	switch {
 	case r.Deleted:
 		g.delete(r.Topic, r.Partition)

@@ -84,6 +84,8 @@ func (r *ShareHeartbeatRequest) handle(s *core, w *waiter[ShareHeartbeatResponse
 // another kind cannot become a share group.
 func (s *core) newShares(g *group, r *ShareHeartbeatRequest) (*shareKind, error) {
 	switch {
+	case s.crossesOver(g, r.Epoch):
+		return nil, kerr.UnknownMemberID
 	case g != nil:
 		return nil, notFound("Group %s is not a share group.", r.Group)
 	case r.Epoch < 0:

@@ -62,6 +62,8 @@ func (s *core) newStreams(g *group, r *StreamsHeartbeatRequest) (*streamsKind, e
 	joins := r.Epoch == 0
 	_, classic := kindOf[*classicKind](g)
 	switch {
+	case s.crossesOver(g, r.Epoch):
+		return nil, kerr.UnknownMemberID
 	case g == nil && r.Epoch < 0:
 		return nil, notFound("Group %s not found.", r.Group)
 	case g == nil && !joins:

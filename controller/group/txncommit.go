@@ -7,7 +7,7 @@ func (r *TxnCommitRequest) handle(s *core, w *waiter[CommitResponse]) {
 	switch {
 	case err != nil:
 	case g == nil && r.Generation >= 0:
-		err = kerr.GroupIDNotFound
+		err = s.noGroup()
 	case g != nil && g.mustStoreBefore(&r.CommitRequest) && s.waitForChanges(g, w):
 		return
 	case g != nil:

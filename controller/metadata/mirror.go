@@ -51,6 +51,8 @@ type Copy struct {
 	Uncleared []int32
 	// A log that reaches FreshEnd lacks no tombstone or marker that the source had at FreshAt, in Unix milliseconds.
 	FreshAt, FreshEnd int64
+	// The times of the first and the last phase, in Unix milliseconds. Began is never 0, and differs from that of the copy before a resync.
+	Began, PromotedAt int64
 
 	// These fields are set from Sealing on.
 	Epoch     int32 // the first leader epoch of this cluster in the log
@@ -95,6 +97,7 @@ func (c *Copy) encode() []byte {
 	v = appendInt(v, 10, c.SourceEnd)
 	v = appendBool(v, 11, c.Forced)
 	v = appendInt(v, 12, int64(c.Aborts))
+	v = appendInt(appendInt(v, 20, c.Began), 21, c.PromotedAt)
 	for _, t := range c.Aborted {
 		v = appendBytes(v, 13, appendInt(appendInt(nil, 1, t.ProducerID), 2, t.FirstOffset))
 	}
@@ -105,7 +108,7 @@ func decodeCopy(value []byte) (*Copy, error) {
 	c := new(Copy)
 	return c, decode(value, into{
 		1: &c.Mirror, 2: small(&c.Phase), 3: &c.OwnID, 4: &c.Stop, 5: &c.Uncleared, 6: &c.FreshAt, 7: &c.FreshEnd,
-		8: &c.Epoch, 9: &c.Cut, 10: &c.SourceEnd, 11: &c.Forced, 12: &c.Aborts,
+		8: &c.Epoch, 9: &c.Cut, 10: &c.SourceEnd, 11: &c.Forced, 12: &c.Aborts, 20: &c.Began, 21: &c.PromotedAt,
 		13: each(&c.Aborted, func(t *AbortedTxn) into { return into{1: &t.ProducerID, 2: &t.FirstOffset} }),
 	})
 }

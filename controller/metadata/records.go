@@ -201,6 +201,8 @@ type ProducerIDs struct {
 	Next   int64 // the first id that no block contains yet
 	Broker int32
 	Epoch  int64
+	// Mirrored: the cluster has had a mirror, so clients can come from another cluster. It is set from Format5 on.
+	Mirrored bool
 
 	ModRevision int64
 	Damaged     bool // the value is malformed or was deleted; Next is not known, and no new block may be taken
@@ -210,14 +212,22 @@ type ProducerIDs struct {
 func (p ProducerIDs) Encode() []byte {
 	v := appendInt(nil, 1, p.Next)
 	v = appendInt(v, 2, int64(p.Broker))
-	return appendInt(v, 3, p.Epoch)
+	return appendBool(appendInt(v, 3, p.Epoch), 4, p.Mirrored)
+}
+
+// DistinctProducerIDs is an id that no cluster reaches by counting from 0. A mirror or a restore moves the counter beyond it.
+const DistinctProducerIDs = 1 << 40
+
+// Ambiguous reports whether the counter has left an id behind because two producers can have it.
+func (p ProducerIDs) Ambiguous(id int64) bool {
+	return 0 <= id && id < DistinctProducerIDs && p.Next >= DistinctProducerIDs
 }
 
 // decodeProducerIDs returns no part of a malformed value: a block that begins with a wrong id could contain ids that
 // are in use.
 func decodeProducerIDs(v []byte, rev int64) (ProducerIDs, error) {
 	p := ProducerIDs{ModRevision: rev}
-	err := decode(v, into{1: &p.Next, 2: &p.Broker, 3: &p.Epoch})
+	err := decode(v, into{1: &p.Next, 2: &p.Broker, 3: &p.Epoch, 4: &p.Mirrored})
 	if err != nil || p.Next <= 0 { // 0 is never written
 		return ProducerIDs{ModRevision: rev, Damaged: true}, errMalformed
 	}

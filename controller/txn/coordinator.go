@@ -25,6 +25,9 @@ type Options struct {
 	Markers     MarkerWriter
 	// NextProducerID returns a producer id that was never used. It may block until ctx ends.
 	NextProducerID func(ctx context.Context) (int64, error)
+	// Ambiguous reports whether a producer of another cluster can have an id too. Its transactional id then gets a new one with the next
+	// InitProducerId, or EndTxn of the new protocol. It can be nil.
+	Ambiguous func(producerID int64) bool
 	// TransactionVersion returns the level of the feature transaction.version. The Coordinator calls it when it aborts
 	// a transaction itself. nil: always 2.
 	TransactionVersion func() int16

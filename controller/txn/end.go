@@ -58,12 +58,12 @@ func (m *machine) endTV1(r *EndTxnRequest, now int64) (next *metadata, resp EndT
 // does not know.
 func (m *machine) endTV2(r *EndTxnRequest, now int64) (next *metadata, resp EndTxnResponse, err error) {
 	s := m.meta.state
-	overflown := m.meta.prevProducerID == r.ProducerID && r.Epoch == maxEpoch-1 && m.meta.epoch == 0
+	overflown := m.meta.prevProducerID == r.ProducerID && r.Epoch == maxEpoch-1 && m.meta.epoch == 0 || m.meta.replaced(r.ProducerID, r.Epoch)
 	// InitProducerId of a new producer clears lastEpoch. So an EndTxn of the old, fenced producer is no retry here. Kafka
 	// does not check lastEpoch. If the new producer has ended a transaction with the old protocol, Kafka treats this
 	// EndTxn as a retry, and sends the epoch of the new producer to the old one.
 	retry := r.Epoch == m.meta.lastEpoch && (overflown || m.meta.epoch-1 == r.Epoch) && r.Epoch >= 0
-	current := m.meta.epoch == r.Epoch
+	current := m.meta.epoch == r.Epoch && !overflown
 	valid := current || retry && (s == CompleteCommit || s == CompleteAbort)
 	switch {
 	// This check comes first, as in Kafka. While the markers of one transaction are being written, the producer may
@@ -94,7 +94,7 @@ func (m *machine) endTV2(r *EndTxnRequest, now int64) (next *metadata, resp EndT
 // the producer id and epoch that are valid after the transaction is complete.
 func (m *machine) decide(state State, now int64) (*metadata, EndTxnResponse, error) {
 	id := int64(noProducerID)
-	if exhausted(m.meta.epoch) {
+	if m.needsNewID() {
 		var ok bool
 		if id, ok = m.env.producerID(); !ok {
 			return nil, EndTxnResponse{}, errNoProducerID

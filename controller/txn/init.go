@@ -23,7 +23,9 @@ func (m *machine) init(e initEvent, now int64) []effect {
 	next := m.meta.transition(Empty, now)
 	next.timeoutMs, next.partitions, next.start = r.TimeoutMs, nil, -1
 	switch {
-	case exhausted(m.meta.epoch) && (!named || r.Epoch == m.meta.epoch):
+	case named && m.meta.replaced(r.ProducerID, r.Epoch): // a retry, as below
+		next.prevProducerID = m.meta.prevProducerID
+	case m.needsNewID() && (!named || r.Epoch == m.meta.epoch):
 		id, ok := m.env.producerID()
 		if !ok {
 			return []effect{needProducerID{}}
@@ -51,5 +53,14 @@ func (m *machine) init(e initEvent, now int64) []effect {
 // epochs and did not get the response with its new id. The caller checks the epoch.
 func (m *machine) recognises(producerID int64, epoch int16) bool {
 	return m.meta.epoch == noEpoch || producerID == m.meta.producerID ||
-		producerID == m.meta.prevProducerID && exhausted(epoch)
+		producerID == m.meta.prevProducerID && exhausted(epoch) || m.meta.replaced(producerID, epoch)
+}
+
+func (m *machine) needsNewID() bool {
+	return exhausted(m.meta.epoch) || m.env.ambiguous(m.meta.producerID)
+}
+
+// replaced reports whether the last change has given a new id to the producer with this id and epoch.
+func (d *metadata) replaced(producerID int64, epoch int16) bool {
+	return d.epoch == 0 && producerID == d.prevProducerID && producerID != d.producerID && epoch == d.lastEpoch && epoch != noEpoch
 }

@@ -81,6 +81,7 @@ type environment interface {
 	config() *Config
 	transactionVersion() int16 // the level of the feature transaction.version
 	producerID() (id int64, ok bool)
+	ambiguous(producerID int64) bool
 }
 
 // machine is the state machine of one transactional id; doc.go describes it. It has no side effects: step changes the machine and

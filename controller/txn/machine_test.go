@@ -50,6 +50,7 @@ type scriptRun struct {
 }
 
 func (p *scriptRun) config() *Config           { return &p.cfg }
+func (p *scriptRun) ambiguous(int64) bool      { return false }
 func (p *scriptRun) transactionVersion() int16 { return p.level }
 func (p *scriptRun) producerID() (int64, bool) {
 	if p.noIDs {

@@ -1,19 +1,25 @@
 package txn
 
-import "github.com/twmb/franz-go/pkg/kerr"
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
 
 // spareIDCount is the number of producer ids that the Coordinator reserves. Close loses the ids that were not used.
 const spareIDCount = 8
 
 // producerID returns one of the reserved producer ids.
 func (s *core) producerID() (id int64, ok bool) {
-	if len(s.spareIDs) == 0 {
+	if s.spareIDs = slices.DeleteFunc(s.spareIDs, s.ambiguous); len(s.spareIDs) == 0 {
 		return 0, false
 	}
 	id = s.spareIDs[0]
 	s.spareIDs = s.spareIDs[1:]
 	return id, true
 }
+
+func (s *core) ambiguous(id int64) bool { return s.opts.Ambiguous != nil && s.opts.Ambiguous(id) }
 
 // waitForID keeps a call until there is a producer id.
 func (s *core) waitForID(c call) { s.waitingForID = append(s.waitingForID, c) }

@@ -18,8 +18,9 @@ func calm(first, last Moment, n int) Moment {
 
 func (j *judge) refusals() {
 	for _, s := range j.signs[Refused] {
+		mirrored := s.Code == kerr.NotEnoughReplicas.Code // its other causes leave no sign
 		// The connection that was refused can go on with other records, which repairs nothing.
-		if !j.recent(s.Last) || j.also(s, Writes, func(o Sign) bool { return o.Newest > s.Last || s.Altered && o.Last > s.Last }) {
+		if !j.recent(s.Last) || j.also(s, Writes, func(o Sign) bool { return o.Newest > s.Last || (s.Altered || mirrored) && o.Last > s.Last }) {
 			continue
 		}
 		err, topic := kerr.TypedErrorForCode(s.Code), operand(s.Name, "TOPIC")
@@ -31,6 +32,8 @@ func (j *judge) refusals() {
 			remedy = fmt.Sprintf("Send smaller records and batches (%s), or raise max.message.bytes with blumfeld topic alter.", libraryOf(s.Client).maxSize)
 		case kerr.InvalidRecord:
 			remedy = fmt.Sprintf("A compacted topic needs keys, and a topic that validates needs its schema. To see its settings, run: blumfeld topic describe %s", topic)
+		case kerr.NotEnoughReplicas:
+			remedy = "Write to the source of the mirror, or move the topic here with blumfeld mirror promote. To see the mirrors, run: blumfeld mirror list"
 		case kerr.InvalidTimestamp:
 			remedy = "Give timestamps in milliseconds, and check the producer's clock. The topic's limits are message.timestamp.before.max.ms and message.timestamp.after.max.ms."
 		case kerr.TopicAuthorizationFailed:

@@ -91,6 +91,13 @@ func HasAbort(p []byte) bool {
 	return false
 }
 
+// ForgetCoordinator lets any coordinator write a producer's next marker, if its last marker can be below an offset.
+func (s *State) ForgetCoordinator(producerID, below int64) {
+	if p := s.producers[producerID]; p != nil && p.markedAt < below {
+		p.coordinatorEpoch = -1
+	}
+}
+
 // CheckMarker validates a marker (Kafka's ProducerAppendInfo.appendEndTxnMarker).
 //
 // With transaction.version 2, a marker has a higher epoch than the transaction that it ends. After the marker, the

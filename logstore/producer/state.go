@@ -43,6 +43,7 @@ func (b producerBatch) firstSequence() int32 {
 type producer struct {
 	epoch            int16 // batch.NoProducerEpoch if unknown
 	coordinatorEpoch int32 // epoch of the transaction coordinator that wrote the last marker, or -1
+	markedAt         int64 // offset of the last marker; 0 if it is older than the snapshot
 	lastTimestamp    int64 // ms
 	txnStart         int64 // first offset of the open transaction, or -1
 	n                int   // number of remembered batches; the oldest batch comes first
@@ -237,7 +238,7 @@ func (s *State) Apply(b batch.Batch) (t Completed, ended bool) {
 	p.lastTimestamp = b.MaxTimestamp()
 	if b.IsControl() {
 		if !m.empty {
-			p.coordinatorEpoch = m.coordinatorEpoch
+			p.coordinatorEpoch, p.markedAt = m.coordinatorEpoch, b.LastOffset()
 		}
 		if p.txnStart < 0 {
 			return t, false

@@ -89,6 +89,14 @@ func (c *Conn) Refused(in *kmsg.ProduceRequest, topic string, records []byte, ou
 	}
 }
 
+// WritesToMirror notes a refusal that lasts until a promotion. Only a handler may call it.
+func (c *Conn) WritesToMirror(topic string, now time.Time) {
+	if c != nil {
+		c.arrives(now)
+		c.event(deed{doctor.Refused, topic, kerr.NotEnoughReplicas.Code}, "the topic is a read-only mirror", now)
+	}
+}
+
 func (c *Conn) fenced(id string, epoch, code int16, now time.Time) {
 	if code == kerr.ProducerFenced.Code || code == kerr.InvalidProducerEpoch.Code {
 		c.event(deed{doctor.Fenced, id, epoch}, "", now)

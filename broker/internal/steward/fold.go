@@ -51,7 +51,11 @@ func (f *Fold) Add(b batch.Batch) error {
 		if err != nil {
 			return err
 		}
-		r = batch.Record{Offset: r.Offset, Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)}
+		var headers []batch.Header
+		for key, value := range r.Headers.All() {
+			headers = append(headers, batch.Header{Key: string(key), Value: value})
+		}
+		r.Key, r.Value, r.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), batch.NewHeaders(headers...)
 		if b.IsTransactional() {
 			f.pending[b.ProducerID()] = append(f.pending[b.ProducerID()], r)
 		} else {

@@ -41,6 +41,7 @@ type Queue struct {
 
 	Partitions int32 // 0 if the topic does not exist
 	Enabled    bool  // errors.deadletterqueue.group.enable of the topic
+	Mirrored   bool  // the topic is read-only: dead letters wait for its promotion
 	MaxBytes   int   // max.message.bytes of the topic
 }
 
@@ -73,6 +74,12 @@ func (w *Writer) Write(ctx context.Context, l Letters) error {
 	for attempt := 1; len(l.Records) > 0; attempt++ {
 		if err := l.From.CheckLeader(l.Epoch); err != nil {
 			return err
+		}
+		if q := w.Queue(l.Group); q.Mirrored && q.check() == nil {
+			if attempt = 0; !backoff.Sleep(ctx, w.Pause) {
+				return ctx.Err()
+			}
+			continue
 		}
 		rest, err := w.write(ctx, l, attempt == maxAttempts)
 		if err == nil {

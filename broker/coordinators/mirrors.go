@@ -1,0 +1,32 @@
+package coordinators
+
+import (
+	"time"
+
+	"blumfeld/controller"
+	"blumfeld/controller/group"
+	"blumfeld/controller/metadata"
+)
+
+// mirrors implements group.Mirrors.
+type mirrors struct{ controller *controller.Controller }
+
+func (m mirrors) Ever() bool { return m.controller.Image().ProducerIDs().Mirrored }
+
+func (m mirrors) Copy(topic string, partition int32) group.Copy {
+	switch c := m.copyOf(topic, partition); {
+	case c == nil:
+		return group.Copy{}
+	case c.ReadOnly():
+		return group.Copy{Began: c.Began}
+	default:
+		return group.Copy{Promoted: time.UnixMilli(c.PromotedAt)}
+	}
+}
+
+func (m mirrors) copyOf(topic string, partition int32) *metadata.Copy {
+	if t, ok := m.controller.Image().Topic(topic); ok && 0 <= partition && int(partition) < len(t.Partitions) {
+		return t.Partitions[partition].Copy
+	}
+	return nil
+}

@@ -1,0 +1,160 @@
+package group
+
+import (
+	"maps"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// A mirror copies a group's offset for a partition until the group reads this partition here. A client's commit says so with a claim in its
+// record. So the claim lasts exactly as long as the offset, and the group's other topics can move later. A claim names one copy of the
+// partition: after a resync or on the way back, older commits belong to a log that was set aside.
+
+// Mirrors tells what comes from other clusters.
+type Mirrors interface {
+	// Ever reports whether the cluster has or had a mirror.
+	Ever() bool
+	Copy(topic string, partition int32) Copy
+}
+
+// Copy is the state of a partition in a mirror.
+type Copy struct {
+	Began    int64 // identifies a copy that is not promoted; 0: there is none
+	Promoted time.Time
+}
+
+// CopyRequest has offsets that a group has at the source of a mirror.
+type CopyRequest struct {
+	Group   string
+	Offsets []CopiedOffset
+	// Final is set by a promotion. For finalFor, other requests change nothing in its partitions: they can have read the source earlier.
+	Final bool
+}
+
+const finalFor = 30 * time.Second
+
+// CopiedOffset is an offset for the copy with this Copy.Began.
+type CopiedOffset struct {
+	OffsetToCommit
+	Began int64
+}
+
+// CopyOutcome says what has become of a CopiedOffset.
+type CopyOutcome string
+
+// Brokers send these values to each other.
+const (
+	Copied   CopyOutcome = "copied"
+	ReadHere CopyOutcome = "read_here" // the group reads the partition here, or has committed it
+	NotNow   CopyOutcome = "not_now"   // another write or a promotion is under way, or this is another copy
+)
+
+// CopyResponse has an outcome for each offset, unless Err is set.
+type CopyResponse struct {
+	Err      error
+	Outcomes []CopyOutcome
+}
+
+// CopyOffsets stores those offsets that have changed, and that do not belong to clients of this cluster.
+func (c *Coordinator) CopyOffsets(r CopyRequest) <-chan CopyResponse {
+	w := newWaiter(&r)
+	c.core.Send(w) // the empty group id can have offsets
+	return w.ch
+}
+
+func (r *CopyRequest) failed(err error) CopyResponse { return CopyResponse{Err: err} }
+
+func (r *CopyRequest) handle(s *core, w *waiter[CopyResponse]) {
+	s.appendGathered() // so that each earlier commit is applied or in flight
+	p, g, err := s.lookupLive(r.Group)
+	if err != nil {
+		w.Fail(err)
+		return
+	}
+	var stored groupOffsets
+	if t := p.offsets.groups[r.Group]; t != nil {
+		stored = *t
+	}
+	_, shares := kindOf[*shareKind](g)
+	inFlight, outcomes := p.commitsInFlight(r.Group), make([]CopyOutcome, len(r.Offsets))
+	var records []OffsetRecord
+	for i, o := range r.Offsets {
+		tp := TopicPartition{o.Topic, o.Partition}
+		old, has := stored.committed.at(blockOf(o.Topic, o.Partition))
+		current := o.Began != 0 && s.mirrored() && s.opts.Mirrors.Copy(o.Topic, o.Partition).Began == o.Began
+		if current && r.Final {
+			s.noteFinal(o)
+		}
+		switch final := s.finals[tp]; {
+		case !current:
+			outcomes[i] = NotNow
+		case stored.claims[tp] == o.Began, shares, g != nil && g.kind.hasMembers() && g.kind.subscribed(o.Topic):
+			outcomes[i] = ReadHere
+		case inFlight[tp]:
+			outcomes[i] = NotNow
+		case has && old.offset == o.Offset && old.leaderEpoch == o.LeaderEpoch && old.metadata == o.Metadata && old.topicID == o.TopicID:
+			outcomes[i] = Copied
+		case !r.Final && final.began == o.Began && s.now.Before(final.until):
+			outcomes[i] = NotNow
+		default:
+			outcomes[i], records = Copied, append(records, OffsetRecord{Group: r.Group, OffsetToCommit: o.OffsetToCommit, TimeMs: s.now.UnixMilli()})
+		}
+	}
+	s.gather(p, w.with(CopyResponse{Outcomes: outcomes}), records)
+}
+
+// finalCopy is what a partition keeps of CopyRequest.Final.
+type finalCopy struct {
+	began int64
+	until time.Time
+}
+
+func (s *core) noteFinal(o CopiedOffset) {
+	if s.finals == nil {
+		s.finals = make(map[TopicPartition]finalCopy)
+	}
+	s.finals[TopicPartition{o.Topic, o.Partition}] = finalCopy{o.Began, s.now.Add(finalFor)}
+}
+
+func (s *core) expireFinals() {
+	maps.DeleteFunc(s.finals, func(_ TopicPartition, f finalCopy) bool { return s.now.After(f.until) })
+}
+
+func (g *groupOffsets) claim(r *OffsetRecord) {
+	switch tp := (TopicPartition{r.Topic, r.Partition}); {
+	case r.Claim == 0:
+		delete(g.claims, tp)
+	case g.claims == nil:
+		g.claims = map[TopicPartition]int64{tp: r.Claim}
+	default:
+		g.claims[tp] = r.Claim
+	}
+}
+
+func (s *core) mirrored() bool { return s.opts.Mirrors != nil && s.opts.Mirrors.Ever() }
+
+// keptByMirror reports whether an offset must not expire. Its group can be alive at the source, so the retention begins with the promotion.
+func (s *core) keptByMirror(topic string, partition int32, retention time.Duration) bool {
+	if !s.mirrored() {
+		return false
+	}
+	c := s.opts.Mirrors.Copy(topic, partition)
+	return c.Began != 0 || s.now.Sub(c.Promoted) < retention
+}
+
+// crossesOver reports whether a heartbeat can come from a member that has joined at a source. g can be nil.
+//
+// Deviation: such a member gets UNKNOWN_MEMBER_ID, and joins again. Kafka's GROUP_ID_NOT_FOUND would stop its client.
+func (s *core) crossesOver(g *group, epoch int32) bool {
+	_, classic := kindOf[*classicKind](g)
+	return epoch > 0 && (g == nil || classic) && s.mirrored()
+}
+
+// noGroup is the error for the commit of a member whose group does not exist.
+func (s *core) noGroup() error {
+	if s.mirrored() {
+		return kerr.UnknownMemberID
+	}
+	return kerr.GroupIDNotFound
+}
