@@ -3,6 +3,8 @@ package copier
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"slices"
 
 	"blumfeld/protocol/batch"
 )
@@ -13,27 +15,71 @@ type limits struct {
 	lastEpoch, epoch int32 // of the copy's last batch or -1, and of the source's leader
 }
 
-// readBatches returns the whole batches of an answer that may be stored. It can change `records`.
+// maxExpanded limits the work for one partition of an answer, in bytes after decompression. The rest is fetched again.
+const maxExpanded = 64 << 20
+
+// readBatches returns the whole batches of an answer that may be stored, in format v2. It can change `records`.
 func readBatches(records []byte, l limits) ([]byte, error) {
-	size := 0
-	for size < len(records) {
-		b, _, err := batch.Next(records[size:])
+	run, inPlace, first := records[:0], true, l.from
+	for work := int64(0); len(records) > 0 && work < maxExpanded; {
+		b, rest, err := batch.NextConverted(records)
 		if errors.Is(err, batch.ErrShort) {
 			break
-		} else if err != nil {
-			return nil, err
 		}
-		if b.LastOffset() >= l.end && (size > 0 || l.from >= l.end) {
+		if err == nil && b.LastOffset() >= l.end && (len(run) > 0 || l.from >= l.end) {
 			break // the source has read its high watermark before the records
 		}
-		if b.LastOffset() < l.from || b.BaseOffset() >= l.end || b.LeaderEpoch() > l.epoch {
-			return nil, fmt.Errorf("a batch has the offsets %d to %d in leader epoch %d, but the source ends at %d in epoch %d",
-				b.BaseOffset(), b.LastOffset(), b.LeaderEpoch(), l.end, l.epoch)
+		var expanded int64
+		if err == nil {
+			expanded, err = l.check(b, len(run) == 0)
+		}
+		if err != nil && l.from > first+1 {
+			break // the records before the damage are copied; the first offset can be only the one that is compared
+		} else if err != nil {
+			return nil, err
 		}
 		if b.LeaderEpoch() < 0 { // followers need epochs
 			b.Stamp(b.BaseOffset(), max(l.lastEpoch, 0))
 		}
-		size, l.from, l.lastEpoch = size+len(b), b.LastOffset()+1, b.LeaderEpoch()
+		if inPlace && &b[0] != &records[0] {
+			run, inPlace = slices.Clip(run), false
+		}
+		if inPlace {
+			run = run[:len(run)+len(b)]
+		} else {
+			run = append(run, b...)
+		}
+		records, work, l.from, l.lastEpoch = rest, work+expanded, b.LastOffset()+1, b.LeaderEpoch()
 	}
-	return records[:size], nil
+	return run, nil
+}
+
+// check returns the size of a batch after decompression. The first batch of an answer is compared with the log later.
+func (l limits) check(b batch.Batch, first bool) (expanded int64, _ error) {
+	if err := b.Validate(); err != nil { // or damage would look like a divergence
+		return 0, err
+	}
+	goesBack := !first && (b.BaseOffset() < l.from || 0 <= b.LeaderEpoch() && b.LeaderEpoch() < l.lastEpoch)
+	if goesBack || b.LastOffset() < l.from || b.BaseOffset() >= l.end || b.LeaderEpoch() > l.epoch {
+		return 0, fmt.Errorf("the batch for offset %d has the offsets %d to %d in leader epoch %d, and the source ends at %d in epoch %d",
+			l.from, b.BaseOffset(), b.LastOffset(), b.LeaderEpoch(), l.end, l.epoch)
+	}
+	return b.ValidateStored()
+}
+
+// sameMessages reports whether two batches with different checksums can be conversions of one compressed message. Its base offset moves when
+// compaction removes its first records, and a compressor need not repeat its bytes.
+func sameMessages(a, b batch.Batch) bool {
+	from := max(a.BaseOffset(), b.BaseOffset())
+	sum := func(b batch.Batch) (crc uint32) {
+		var encoded []byte
+		for r, err := range b.Records() {
+			if err == nil && r.Offset >= from {
+				encoded = batch.AppendRecord(encoded[:0], int32(r.Offset-from), r.Timestamp, r)
+				crc = crc32.Update(crc, crc32.IEEETable, encoded)
+			}
+		}
+		return crc
+	}
+	return a.Codec() != batch.None && a.Codec() == b.Codec() && !a.HasProducerID() && !b.HasProducerID() && sum(a) == sum(b)
 }

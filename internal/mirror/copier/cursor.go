@@ -129,7 +129,7 @@ func sameBatch(a, b batch.Batch) bool {
 		return false
 	}
 	if isWhole(a) && isWhole(b) && !a.HasDeleteHorizon() && !b.HasDeleteHorizon() {
-		return a.CRC() == b.CRC()
+		return a.CRC() == b.CRC() || sameMessages(a, b)
 	}
 	return a.Count() == 0 || b.Count() == 0 || a.ProducerID() == b.ProducerID() && a.BaseSequence() == b.BaseSequence()
 }

@@ -1,0 +1,141 @@
+package batch
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"math"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// maxWrapped limits the messages inside a compressed message, which are in memory together.
+const maxWrapped = 64 << 20
+
+// message has the format v0 or v1. If it has a codec, it is a wrapper: its value has further messages, and its offset is that of the last.
+type message struct {
+	Record
+	magic, attributes byte
+}
+
+// NextConverted is like Next, but turns a message of format v0 or v1 into a new batch with the same offsets, timestamps and codec, and without
+// a leader epoch. It never joins messages, so the batches do not depend on where p begins or ends.
+func NextConverted(p []byte) (b Batch, rest []byte, err error) {
+	if len(p) <= magicAt || p[magicAt] >= Magic {
+		return Next(p)
+	}
+	m, rest, err := nextMessage(p)
+	if err == ErrShort {
+		return nil, nil, err
+	} else if err == nil {
+		b, err = m.convert()
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("message of format v%d at offset %d: %v: %w", p[magicAt], Batch(p).BaseOffset(), err, kerr.CorruptMessage)
+	}
+	return b, rest, nil
+}
+
+func nextMessage(p []byte) (m message, rest []byte, _ error) {
+	if len(p) <= magicAt {
+		return m, nil, ErrShort
+	}
+	be := binary.BigEndian
+	m.Offset, m.Timestamp, m.magic = int64(be.Uint64(p)), NoTimestamp, p[magicAt]
+	switch length := int(int32(be.Uint32(p[lengthAt:]))); {
+	case m.magic >= Magic || m.Offset < 0 || length < minLegacyLength+8*int(m.magic):
+		return m, nil, errors.New("invalid header")
+	case length > len(p)-logOverhead:
+		return m, nil, ErrShort
+	default:
+		p, rest = p[:logOverhead+length], p[logOverhead+length:]
+	}
+	if crc32.ChecksumIEEE(p[magicAt:]) != be.Uint32(p[logOverhead:]) {
+		return m, nil, errors.New("wrong checksum")
+	}
+	if m.attributes, p = p[magicAt+1], p[magicAt+2:]; m.magic == 1 {
+		m.Timestamp, p = int64(be.Uint64(p)), p[8:]
+	}
+	for _, field := range []*[]byte{&m.Key, &m.Value} {
+		if len(p) < 4 {
+			return m, nil, errFields
+		}
+		n := int(int32(be.Uint32(p)))
+		if p = p[4:]; n > len(p) {
+			return m, nil, errFields
+		} else if n >= 0 {
+			*field, p = p[:n], p[n:]
+		}
+	}
+	return m, rest, nil
+}
+
+func (m message) convert() (Batch, error) {
+	w := NewBuilder()
+	w.BaseOffset, w.Codec = m.Offset, Codec(m.attributes&codecMask)
+	if m.attributes&logAppendTimeBit != 0 {
+		w.LogAppendTime = m.Timestamp
+	}
+	if w.Codec == None {
+		return w.Add(m.Record).Build(), nil
+	}
+	p, err := m.unwrap(w.Codec)
+	last := int64(-1)
+	for err == nil && len(p) > 0 {
+		var inner message
+		if inner, p, err = nextMessage(p); w.Len() == 0 {
+			w.BaseOffset = inner.Offset
+		}
+		switch {
+		case err != nil:
+		case inner.magic != m.magic || inner.attributes&codecMask != 0:
+			err = errors.New("an inner message has another format, or is compressed")
+		case inner.Offset <= last || inner.Offset-w.BaseOffset > math.MaxInt32:
+			err = errors.New("the inner offsets are out of order")
+		default:
+			w.AddAt(inner.Record)
+			last = inner.Offset
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	// Inner offsets are absolute in v0, and relative in v1 (KIP-31).
+	if last < 0 || last > m.Offset || m.magic == 0 && last != m.Offset {
+		return nil, errors.New("the inner offsets do not end at this offset")
+	}
+	w.BaseOffset += m.Offset - last
+	return w.Build(), nil
+}
+
+func (m message) unwrap(codec Codec) (all []byte, _ error) {
+	if codec > LZ4 {
+		return nil, fmt.Errorf("compression codec %d", codec)
+	}
+	payload := m.Value
+	if codec == LZ4 && m.magic == 0 && len(payload) > 14 { // Kafka wrote a wrong checksum of the frame's header (KIP-57)
+		end := 6
+		if payload[4]&lz4ContentSize != 0 {
+			end += 8
+		}
+		payload = bytes.Clone(payload)
+		payload[end] = byte(xxHash32(payload[4:end]) >> 8)
+	}
+	src := expand(codec, payload)
+	defer src.release()
+	for {
+		switch piece, err := src.next(); {
+		case err == io.EOF:
+			return all, nil
+		case err != nil:
+			return nil, err
+		case len(all)+len(piece) > maxWrapped:
+			return nil, errExpanded
+		default:
+			all = append(all, piece...)
+		}
+	}
+}
