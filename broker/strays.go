@@ -6,6 +6,7 @@ import (
 
 	"blumfeld/broker/api"
 	"blumfeld/broker/config"
+	"blumfeld/broker/internal/steward"
 	"blumfeld/broker/internal/strays"
 	"blumfeld/broker/settings"
 	"blumfeld/internal/background"
@@ -16,7 +17,8 @@ func (n *node) keepStrays(deps *api.Deps) {
 	live := settings.NewLive(n.Values, n.controller.Image)
 	k := &strays.Keeper{
 		NodeID: deps.NodeID, Set: deps.Partitions, Connect: n.cluster.Peers().Broker, Logger: n.Logger,
-		Rate: func() int64 { return config.BalanceRate.Of(live.At(n.controller.Image())) },
+		Steward: func() *steward.Steward { return n.steward },
+		Rate:    func() int64 { return config.BalanceRate.Of(live.At(n.controller.Image())) },
 	}
 	maps.Copy(deps.Operations, k.Operations())
 	start := n.controller.Image()

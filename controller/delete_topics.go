@@ -101,7 +101,9 @@ func planDeleteTopic(img *metadata.Image, t *metadata.Topic) *change {
 	if img.Tiered(t) {
 		ops = append(ops, metadata.DeleteTier(t.ID))
 		if o := img.TierOwner(); !o.ReadOnly {
-			ops = append(ops, metadata.TierDeletion{Topic: t.ID, Generation: o.Generation}.Record())
+			for _, d := range t.TierDeletions(o.Generation) {
+				ops = append(ops, d.Record())
+			}
 		}
 	}
 	if guard, ok := metadata.NameGuardKey(t.Name); ok {

@@ -125,6 +125,10 @@ func changePartition(p metadata.PartitionState, c partitionChange) (metadata.Par
 		}
 		next.LeaderEpoch++
 	}
+	if replicaLeft && p.Copy != nil {
+		next.Copy = new(*p.Copy)
+		next.Copy.Uncleared = without(p.Copy.Uncleared, func(id int32) bool { return !slices.Contains(next.Replicas, id) })
+	}
 	if next.Equal(p) {
 		return p, false
 	}

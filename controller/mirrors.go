@@ -63,11 +63,13 @@ func (c *Controller) MirrorTopics(ctx context.Context, mirror string, revision i
 func (c *Controller) planMirrored(img *metadata.Image, mirror string, m MirroredTopic) (ch *change, err error) {
 	ownID, count := m.ID == [16]byte{}, int32(len(m.LeaderEpochs))
 	old, exists := img.Topic(m.Name)
+	history := c.opts.Now().UnixMicro()
 	born := func(t *metadata.Topic, n int) {
 		if !ownID {
 			t.ID = m.ID
 		}
 		t.Partitions[n] = c.NewCopy(t.Partitions[n], mirror, ownID, m.LeaderEpochs[n])
+		t.Partitions[n].History = history
 	}
 	if other, taken := img.TopicByID(m.ID); taken && other != old {
 		return nil, refuse(kerr.InconsistentTopicID, "Topic '%s' has the same id as topic '%s'.", m.Name, other.Name)
@@ -103,8 +105,42 @@ func (c *Controller) NewCopy(p metadata.PartitionState, mirror string, ownID boo
 	if p.Copy != nil {
 		began = max(began, p.Copy.Began+1)
 	}
+	p.History = max(p.History+1, c.opts.Now().UnixMicro())
 	p.Copy = &metadata.Copy{Mirror: mirror, Began: began, OwnID: ownID, Uncleared: p.Replicas, FreshAt: c.opts.Now().UnixMilli()}
 	return p
+}
+
+// Recopy names a partition that a mirror copies from the beginning.
+type Recopy struct {
+	Topic       [16]byte
+	Partition   int32
+	OwnID       bool
+	LeaderEpoch int32
+	Stop        string                             // unless it is empty, nothing is copied
+	If          func(metadata.PartitionState) bool // nil: always
+}
+
+// CopyAnew begins a new history of each partition. Its logs and its objects become strays.
+func (c *Controller) CopyAnew(ctx context.Context, mirror string, list []Recopy) error {
+	if err := checkNoneAwaited(c.Image(), kerr.InvalidRequest); err != nil {
+		return err
+	}
+	changes, history := make([]CopyChange, len(list)), c.opts.Now().UnixMicro() // one for all, so that they share a folder in the bucket
+	for i, r := range list {
+		changes[i] = CopyChange{r.Topic, r.Partition, func(p *metadata.PartitionState) {
+			if r.If != nil && !r.If(*p) {
+				return
+			}
+			next := c.NewCopy(*p, mirror, r.OwnID, r.LeaderEpoch)
+			next.History, next.Copy.Stop = max(p.History+1, history), r.Stop
+			if next.Leader == metadata.NoLeader { // nothing is committed yet, so a lost log no longer matters
+				next.ISR, next.ELR, next.Crashed, next.Awaited, next.BeganEmpty = nil, next.Replicas, nil, nil, nil
+				next, _ = changePartition(next, partitionChange{eligible: c.Image().Active})
+			}
+			*p = next
+		}}
+	}
+	return c.ChangeCopies(ctx, changes)
 }
 
 // CopyChange changes the Copy of a partition, and perhaps raises its leader epoch. Edit gets the newest state with a clone of its Copy, if it

@@ -30,7 +30,7 @@ func (c *Controller) Undecide(ctx context.Context, floor int32) error {
 		if p.Undecided() { // the claims stay
 			next = p
 		}
-		if p.Copy != nil {
+		if next.History = p.History; p.Copy != nil {
 			next.Copy = new(*p.Copy)
 			next.Copy.Uncleared = nil // the logs can have been cleared and filled since
 		}
@@ -59,6 +59,7 @@ func checkNoneAwaited(img *metadata.Image, code *kerr.Error) error {
 type Claim struct {
 	TopicRef
 	Partitions []int32           // ascending; at least one
+	Histories  map[int32]int64   // by partition; see metadata.PartitionState.History
 	Configs    map[string]string // in case that the metadata lacks the topic
 }
 
@@ -80,6 +81,9 @@ func (c *Controller) ClaimLogs(ctx context.Context, claims []Claim) error {
 			return errors.Join(failed, err)
 		}
 	}
+	if err := c.RaiseHistories(ctx, claims); err != nil {
+		return err
+	}
 	own := make(map[TopicRef][]int32, len(claims))
 	for _, claim := range claims {
 		own[claim.TopicRef] = claim.Partitions
@@ -92,6 +96,24 @@ func (c *Controller) ClaimLogs(ctx context.Context, claims []Claim) error {
 		_, err = c.WaitRevision(ctx, rev)
 	}
 	return err
+}
+
+// RaiseHistories tells rebuilt metadata that logs were begun anew since. The latest history wins, however long the logs of others are.
+func (c *Controller) RaiseHistories(ctx context.Context, claims []Claim) error {
+	var changes []CopyChange
+	for _, claim := range claims {
+		for n, history := range claim.Histories {
+			changes = append(changes, CopyChange{claim.ID, n, func(p *metadata.PartitionState) {
+				if history <= p.History {
+					return
+				}
+				if p.History, p.LeaderEpoch, p.Offers = history, p.LeaderEpoch+1, nil; p.Copy != nil {
+					p.Copy.Stop, p.Copy.Uncleared = "", nil // they were about other logs
+				}
+			}})
+		}
+	}
+	return c.ChangeCopies(ctx, changes)
 }
 
 // claimed returns the state of an undecided partition after a broker has said whether it has a log. A replica without one gets an empty log,

@@ -94,7 +94,7 @@ var allowed = map[string][]string{
 	"internal/sickness":         {"internal/wire"},
 	"broker/internal/diskwatch": {"internal/sickness", "logstore/vfs"},
 	// hint compares the mark in the log directories with the store, and moves the counters of old metadata ahead.
-	"broker/internal/hint": {"broker/inventory", "controller", "controller/metadata", "controller/store", "controller/txn"},
+	"broker/internal/hint": {"internal/mirror", "broker/inventory", "controller", "controller/metadata", "controller/store", "controller/txn"},
 	// The pure parts of replication: the rules for the log of a follower, and the leader's view of its followers.
 	"broker/replica/follow": {},
 	"broker/replica/isr":    {},
@@ -255,7 +255,7 @@ var allowed = map[string][]string{
 
 	// verdict judges the facts that admin reads. survey adds what each broker finds in its selfcheck.
 	"internal/verdict/survey":   {"internal/grouphistory", "admin", "internal/private", "internal/verdict"},
-	"broker/internal/strays":    {"broker/peer", "broker/replica", "controller/metadata", "internal/private", "internal/verdict", "logstore", "protocol/batch", "security/acl"},
+	"broker/internal/strays":    {"broker/internal/steward", "broker/peer", "broker/replica", "controller/metadata", "internal/private", "internal/verdict", "logstore", "protocol/batch", "security/acl"},
 	"broker/internal/selfcheck": {"internal/mirror", "broker/internal/steward", "internal/bucket", "internal/tier", "internal/tier/keeper", "internal/tier/reader", "admin", "broker/config", "broker/replica", "controller", "controller/metadata", "internal/private", "internal/verdict", "security/acl"},
 	"internal/verdict":          {"admin"},
 

@@ -38,7 +38,7 @@
 //	  <offset>.snapshot                      producer state before that offset; see producer/snapshot.go
 //	  leader-epoch-checkpoint                for each leader epoch: its first offset
 //	  purge-checkpoint                       after compaction has removed a tombstone or a marker; see purge.go
-//	  partition.metadata                     the topic's id
+//	  partition.metadata                     the topic's id, and the history of a log that a mirror has begun
 //	  *.deleted, *.tmp                       left by a deletion or an atomic replacement; removed when the log opens
 //	  *.cleaned, *.swap                      new segments made by compaction; see swap.go
 //	  *.stray                                files that do not belong to the log; see folder.go

@@ -16,7 +16,8 @@ type Stray struct {
 	Topic     string // the folder has only the beginning of a very long name
 	Partition int32
 	TopicID   [16]byte // zero: unknown
-	Bytes     int64    // of the segments that can be read
+	History   int64
+	Bytes     int64 // of the segments that can be read
 }
 
 // Strays returns the stray logs, sorted by folder.
@@ -33,6 +34,7 @@ func (d *Dir) Strays() (strays []Stray, err error) {
 		// A folder that cannot be read must still be named.
 		s := Stray{Folder: e.Name, Topic: tp.topic, Partition: tp.partition}
 		s.TopicID, _ = readPartitionMetadata(d.fs, path.Join(d.path, e.Name, partitionMetadataFile))
+		s.History, _ = d.readHistory(d.file(e.Name))
 		files, _ := d.fs.ReadDir(d.file(e.Name))
 		for _, f := range files {
 			if strings.HasSuffix(f.Name, logSuffix) {

@@ -64,10 +64,11 @@ func (s *Sources) apply(image *metadata.Image) map[lane]Changes {
 	}
 	if s.last != nil {
 		for t := range s.last.Topics() {
-			if _, ok := image.TopicByID(t.ID); ok {
-				continue
+			left := 0
+			if now, ok := image.TopicByID(t.ID); ok { // a mirror can bring a deleted id back with fewer partitions
+				left = len(now.Partitions)
 			}
-			for i := range t.Partitions {
+			for i := left; i < len(t.Partitions); i++ {
 				if before, ok := s.sourceOf(t, i, wasLeaving); ok {
 					change(before.leader, partitionKey{t.ID, int32(i)}, nil)
 				}

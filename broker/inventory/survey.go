@@ -57,6 +57,11 @@ func (v *Inventory) survey(image *metadata.Image, o Opening) *survey {
 		r.Logs = slices.DeleteFunc(r.Logs, func(l disks.Log) bool { return s.facts.Dirs[l.Dir].Offline })
 	}
 	s.Decision = disks.Decide(s.facts)
+	for i, p := range s.replicas {
+		if s.Replicas[i].State == disks.Lost && p.topic.Partitions[p.Partition].Copy.Awaits(v.o.NodeID) { // the evidence is about a former history
+			s.Replicas[i] = disks.Verdict{State: disks.New}
+		}
+	}
 	return s
 }
 

@@ -19,7 +19,7 @@ func (d *Dirs) Claim(ctx context.Context, c *controller.Controller) error {
 	if err := d.Inventory.CheckRebuild(d.ClusterID()); err != nil {
 		return err
 	}
-	logs := make(map[controller.TopicRef][]int32)
+	logs, histories := make(map[controller.TopicRef][]int32), d.Histories()
 	for _, dir := range d.All {
 		for _, l := range dir.Logs() {
 			if ref := (controller.TopicRef{Name: l.Topic, ID: l.TopicID}); l.TopicID != [16]byte{} && l.Partition < metadata.MaxPartitionsPerTopic {
@@ -33,7 +33,7 @@ func (d *Dirs) Claim(ctx context.Context, c *controller.Controller) error {
 	var claims []controller.Claim
 	for ref, partitions := range logs {
 		slices.Sort(partitions)
-		claim := controller.Claim{TopicRef: ref, Partitions: partitions}
+		claim := controller.Claim{TopicRef: ref, Partitions: partitions, Histories: histories[ref]}
 		if _, known := image.Topic(ref.Name); !known {
 			claim.Configs = settings.ClaimedTopic(d.opts.Values, ref.Name)
 			d.opts.Logger.Warn("a topic is rebuilt from the logs of this broker, and its configuration is lost", "topic", ref.Name, "now", claim.Configs)
@@ -44,4 +44,21 @@ func (d *Dirs) Claim(ctx context.Context, c *controller.Controller) error {
 		return fmt.Errorf("adding the logs of this broker to the rebuilt metadata: %w", err)
 	}
 	return nil
+}
+
+// Histories returns those of the logs that a mirror has begun, by partition.
+func (d *Dirs) Histories() map[controller.TopicRef]map[int32]int64 {
+	all := make(map[controller.TopicRef]map[int32]int64)
+	for _, dir := range d.All {
+		for _, l := range dir.Logs() {
+			ref := controller.TopicRef{Name: l.Topic, ID: l.TopicID}
+			if history, _ := dir.History(l.Topic, l.Partition); history > all[ref][l.Partition] { // an error takes the directory offline
+				if all[ref] == nil {
+					all[ref] = make(map[int32]int64)
+				}
+				all[ref][l.Partition] = history
+			}
+		}
+	}
+	return all
 }

@@ -46,7 +46,7 @@ func RecoverQuorum(ctx context.Context, o Options, force func(context.Context, F
 			return nodeID != "", nil
 		},
 		Rewrite: func(ctx context.Context, s store.Store) (int64, error) {
-			return skipLostChanges(ctx, s, survivor, o.Now())
+			return skipLostChanges(ctx, s, survivor, o.Now(), out)
 		},
 	})
 	if err != nil {
@@ -65,7 +65,7 @@ func RecoverQuorum(ctx context.Context, o Options, force func(context.Context, F
 }
 
 // skipLostChanges makes the metadata safe for brokers that have seen later changes, and writes the list with the only voter.
-func skipLostChanges(ctx context.Context, s store.Store, me config.Voter, now time.Time) (revision int64, err error) {
+func skipLostChanges(ctx context.Context, s store.Store, me config.Voter, now time.Time, out io.Writer) (revision int64, err error) {
 	kvs, revision, err := s.Range(ctx, metadata.Prefix)
 	if err != nil {
 		return 0, err
@@ -95,6 +95,9 @@ func skipLostChanges(ctx context.Context, s store.Store, me config.Voter, now ti
 		}
 	}
 	if err := hint.SkipProducers(ctx, s, image, now); err != nil {
+		return 0, err
+	}
+	if err := hint.PauseMirrors(ctx, image, s, out); err != nil {
 		return 0, err
 	}
 	only := metadata.Voter{NodeID: me.NodeID, Host: me.Host, Port: me.Port}

@@ -86,6 +86,7 @@ func (o Options) rebuild(ctx context.Context, file *metadata.Image, out io.Write
 	if err := f.readFutures(ctx, n, out); err != nil {
 		return err
 	}
+	f.histories = n.dirs.Histories()
 	others := n.otherBrokers()
 	if err := f.chooseTopics(ctx, n.controller, out); err != nil {
 		return err
@@ -121,6 +122,9 @@ func (o Options) rebuild(ctx context.Context, file *metadata.Image, out io.Write
 	if err := hint.ResetMarks(ctx, n.store, settings.NodeID(n.Values)); err != nil {
 		return err
 	}
+	if err := hint.PauseMirrors(ctx, n.controller.Image(), n.store, out); err != nil {
+		return err
+	}
 	configuration := "the default configuration"
 	if len(others) > 0 {
 		configuration = "no limit on retention until you configure them"
@@ -151,7 +155,8 @@ func (o Options) rebuild(ctx context.Context, file *metadata.Image, out io.Write
 // findings are the facts from the logs that the metadata must match.
 type findings struct {
 	epochs           map[controller.TopicRef][]int32 // the next leader epoch for each partition of a topic; 0 if the partition has no log
-	producers        map[int64]int16                 // highest epoch of each producer id
+	histories        map[controller.TopicRef]map[int32]int64
+	producers        map[int64]int16 // highest epoch of each producer id
 	nextProducerID   int64
 	coordinatorEpoch int32 // highest coordinator epoch of a producer
 	shares           shareProgress
@@ -276,7 +281,7 @@ func (f *findings) chooseTopics(ctx context.Context, c *controller.Controller, o
 			continue
 		case known:
 			fmt.Fprintf(out, "the topic %s was created again: the one in the logs replaces the one in the backup\n", ref.Name)
-			if err := dropTopic(ctx, c, t.ID); err != nil {
+			if err := dropTopic(ctx, c, t); err != nil {
 				return err
 			}
 		}
@@ -318,6 +323,13 @@ func (f *findings) reconcile(ctx context.Context, values config.Values, c *contr
 		adopted = append(adopted, r.Name)
 	}
 	if _, err := c.WaitRevision(ctx, rev); err != nil {
+		return nil, err
+	}
+	var claims []controller.Claim
+	for ref, histories := range f.histories {
+		claims = append(claims, controller.Claim{TopicRef: ref, Histories: histories})
+	}
+	if err := c.RaiseHistories(ctx, claims); err != nil {
 		return nil, err
 	}
 	if _, err := c.RaiseLeaderEpochs(ctx, func(t *metadata.Topic, partition int32) int32 {

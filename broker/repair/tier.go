@@ -159,22 +159,19 @@ func (c *comeback) read(ctx context.Context) (err error) {
 		}
 	}
 	topics, err := c.cluster.TopicsSince(ctx, c.known)
-	c.topics = make(map[[16]byte]estate.Topic)
-	for _, t := range topics {
-		c.topics[t.ID] = t
-	}
 	c.saved.deletions = slices.DeleteFunc(c.saved.deletions, func(d metadata.TierDeletion) bool { return d.Generation != c.saved.image.TierOwner().Generation })
 	for _, d := range c.saved.deletions {
-		c.topics[d.Topic] = estate.Topic{ID: d.Topic, Deleted: true}
+		topics = append(topics, estate.Topic{ID: d.Topic, History: d.History, Deleted: true})
 	}
+	c.topics = estate.Latest(topics)
 	return err
 }
 
 // known returns the newer pointer of the snapshot and the backup. That of a cluster which only reads says nothing about the bucket.
-func (c *comeback) known(topic [16]byte, n int32) tier.Pointer {
-	p := c.saved.image.Tier(topic, n)
+func (c *comeback) known(e metadata.Edition, n int32) tier.Pointer {
+	p := c.saved.image.TierIn(e, n)
 	if c.file != nil && !c.file.TierOwner().ReadOnly {
-		if q := c.file.Tier(topic, n); cmp.Or(q.Stamp.Compare(p.Stamp), cmp.Compare(q.Start, p.Start)) > 0 {
+		if q := c.file.TierIn(e, n); cmp.Or(q.Stamp.Compare(p.Stamp), cmp.Compare(q.Start, p.Start)) > 0 {
 			return q
 		}
 	}

@@ -28,6 +28,10 @@ func (c *comeback) bringOffsets(ctx context.Context, f *findings, waits bool) er
 	for _, dir := range c.dirs.All {
 		for _, found := range dir.Logs() {
 			if _, ok := image.TopicByID(found.TopicID); ok {
+				if own, _ := dir.History(found.Topic, found.Partition); own < image.Edition(found.TopicID, found.Partition).History {
+					logs[found] = dir // the start sets it aside
+					continue
+				}
 				log, err := c.openLog(dir, found)
 				if err != nil {
 					return err

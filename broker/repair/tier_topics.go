@@ -30,10 +30,10 @@ func (f *findings) hasRecords(t *metadata.Topic) bool {
 }
 
 // dropTopic removes a topic from the metadata. No user has asked for this, so its objects stay.
-func dropTopic(ctx context.Context, c *controller.Controller, id [16]byte) error {
-	results, rev := c.DeleteTopics(ctx, []controller.TopicRef{{ID: id}})
+func dropTopic(ctx context.Context, c *controller.Controller, t *metadata.Topic) error {
+	results, rev := c.DeleteTopics(ctx, []controller.TopicRef{{ID: t.ID}})
 	_, err := c.WaitRevision(ctx, rev)
-	return errors.Join(err, results[0].Err, c.ForgetTierDeletions(ctx, []metadata.TierDeletion{{Topic: id}}))
+	return errors.Join(err, results[0].Err, c.ForgetTierDeletions(ctx, t.TierDeletions(0)))
 }
 
 // lastSeen returns the latest time at which a topic is known to have existed.
@@ -54,9 +54,9 @@ func (c *comeback) bringTopics(ctx context.Context, f *findings) error {
 		logs[ref.Name] = ref.ID
 	}
 	for t := range c.controller.Image().Topics() {
-		if c.topics[t.ID].Deleted && logs[t.Name] != t.ID {
+		if found := c.topics[t.ID]; found.Deleted && found.History >= slices.Min(t.Histories()) && logs[t.Name] != t.ID {
 			fmt.Fprintf(c.out, "the topic %s was deleted\n", t.Name)
-			if err := dropTopic(ctx, c.controller, t.ID); err != nil {
+			if err := dropTopic(ctx, c.controller, t); err != nil {
 				return err
 			}
 		}
@@ -99,7 +99,7 @@ func (c *comeback) bringTopic(ctx context.Context, found estate.Topic, logs map[
 	if cmp.Or(logs[found.Name], found.ID) == found.ID && (!taken || c.lastSeen(rival.ID) < c.lastSeen(found.ID)) {
 		if c.damaged = append(c.damaged, found.Damaged...); taken {
 			fmt.Fprintf(c.out, "the topic %s was created again: the later one comes back\n", found.Name)
-			if err := dropTopic(ctx, c.controller, rival.ID); err != nil {
+			if err := dropTopic(ctx, c.controller, rival); err != nil {
 				return err
 			}
 		}
@@ -107,7 +107,7 @@ func (c *comeback) bringTopic(ctx context.Context, found estate.Topic, logs map[
 	}
 	if errors.Is(err, kerr.TopicAlreadyExists) || errors.Is(err, kerr.InvalidTopicException) {
 		fmt.Fprintf(c.out, "kept in the bucket, but not recovered, because the name %q is not available: %s\n", found.Name,
-			tier.TopicFolder(c.cluster.ID, metadata.FormatID(found.ID)))
+			tier.TopicFolder(c.cluster.ID, metadata.Edition{Topic: found.ID, History: found.History}.String()))
 		return nil
 	}
 	return err
@@ -139,8 +139,10 @@ func (c *comeback) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
 	gone := 0
 	for i, p := range t.Partitions {
 		n := int32(i)
-		at := c.known(t.ID, n)
-		if in, ok := found.Partitions[n]; ok {
+		e := c.saved.image.Edition(t.ID, n)
+		e.History = max(e.History, p.History, found.Partitions[n].History, f.histories[refOf(&t)][n])
+		at := c.known(e, n)
+		if in, ok := found.Partitions[n]; ok && in.History == e.History {
 			at = in.Pointer
 		} else if at.Live() {
 			if at.HasRecords() {
@@ -151,14 +153,14 @@ func (c *comeback) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
 			}
 			at = tier.Pointer{Start: at.Start}
 		}
-		if at != image.Tier(t.ID, n) {
-			_, op := image.SetTier(t.ID, n, at)
+		if at != image.TierIn(e, n) {
+			_, op := image.SetTierIn(e, n, at)
 			ops = append(ops, op)
 		}
 		if c.alone || len(p.Replicas) == 0 {
 			p = metadata.PartitionState{Leader: me[0], LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, Replicas: me, ISR: me, Copy: p.Copy}
 		}
-		if i < len(epochs) {
+		if p.History = e.History; i < len(epochs) {
 			p.LeaderEpoch = max(p.LeaderEpoch, epochs[i])
 		}
 		p.LeaderEpoch, p.PartitionEpoch = hint.SkipEpoch(max(p.LeaderEpoch, int32(at.Stamp.LeaderEpoch)), c.Now()), p.PartitionEpoch+1

@@ -36,6 +36,9 @@ func (s *Set) Apply(image *metadata.Image) {
 		if h != nil && h.topic == t && !defaultsChanged {
 			continue
 		}
+		if h != nil {
+			s.endHistories(t, h)
+		}
 		work = append(work, s.plan(image, t, h)...)
 	}
 	s.open(image, work)
@@ -171,6 +174,7 @@ func (s *Set) openOne(o opening) {
 	var p *Partition
 	if err == nil {
 		p = o.h.newPartition(o.partition, log, o.settings.MinInsyncReplicas)
+		p.history = o.topic.Partitions[o.partition].History
 		o.h.partitions[o.partition] = p
 		s.changes.unsettled.Store(true)
 	}

@@ -56,6 +56,8 @@ func (p *Partition) NextFetch() (next Position, ok bool) {
 		next.LastEpoch, _ = p.Log().EpochAt(from - 1)
 	} else if p.mayHaveForked() {
 		next.Offset--
+	} else if s.Copy.Foreign() { // its epochs stay far below the partition's, and it can leave the ISR before the answer comes
+		p.unforkedIn = s.LeaderEpoch
 	}
 	return next, true
 }

@@ -42,14 +42,16 @@ func (s *Set) isHeld(t *metadata.Topic, partition int32) bool {
 	s.mu.RLock()
 	hold, ok := s.holds[Key{t.ID, partition}]
 	s.mu.RUnlock()
-	if state := t.Partitions[partition]; len(state.Replicas) > 1 {
+	if state := t.Partitions[partition]; state.Copy.Awaits(s.opts.NodeID) {
+		return false
+	} else if len(state.Replicas) > 1 {
 		return ok && state.Leader == metadata.NoLeader
 	}
 	return ok && !hold.Accepted
 }
 
-// openLog opens or creates the log of a replica. Only the end of a hold accepts a log that lacks records.
-func (s *Set) openLog(o opening) (*logstore.Log, error) {
+// openFolder opens or creates the log of a replica. Only the end of a hold accepts a log that lacks records.
+func (s *Set) openFolder(o opening) (*logstore.Log, error) {
 	key, state := Key{o.topic.ID, o.partition}, o.topic.Partitions[o.partition]
 	s.mu.RLock()
 	hold, ok := s.holds[key]
@@ -86,8 +88,8 @@ func (s *Set) LogEnd(t *metadata.Topic, partition int32) (epoch int32, end int64
 	if err != nil {
 		return -1, -1, true
 	}
-	if t.Partitions[partition].Copy.Awaits(s.opts.NodeID) {
-		return -1, 0, true
+	if p.history != t.Partitions[partition].History {
+		return 0, 0, false
 	}
 	if epoch, ok = p.Log().LatestEpoch(); !ok {
 		epoch = -1

@@ -66,7 +66,7 @@ func (s *Set) Move(topic string, partition int32, to *logstore.Dir) error {
 	}
 	cfg := log.Config()
 	cfg.FlushMessages, cfg.FlushMs = math.MaxInt64, math.MaxInt64 // no flush during the move: the old log still has all records
-	future, err := to.OpenFuture(topic, partition, log.TopicID(), cfg)
+	future, err := p.openFuture(to, cfg)
 	if err != nil {
 		return err
 	}

@@ -21,8 +21,9 @@ import (
 // replicas. All methods are safe for concurrent use.
 type Partition struct {
 	*surroundings
-	id     int32
-	minISR int32 // min.insync.replicas, guarded by mu; see metadata.PartitionState.MinInsync for the value that applies
+	history int64
+	id      int32
+	minISR  int32 // min.insync.replicas, guarded by mu; see metadata.PartitionState.MinInsync for the value that applies
 
 	// The lock `following` is held while a follower changes its log, also while it truncates the log and waits for the disk. A
 	// change of leader first waits for this lock, and only then takes mu. So requests, which need mu, do not wait for the disk.

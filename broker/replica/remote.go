@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"blumfeld/controller/metadata"
 	"blumfeld/internal/tier"
 	"blumfeld/logstore"
 )
@@ -49,7 +48,7 @@ func (a *Archive) Limit() int64 { return min(a.End, a.local) }
 func (p *Partition) archive(local int64) (a Archive, ok bool) {
 	a = Archive{Pointer: p.Tier(), Partition: p, local: local}
 	if ok = p.remote != nil && a.Live() && a.Start < a.Limit(); ok {
-		a.Folder = tier.FolderOf(p.newest().ClusterID(), metadata.FormatID(p.TopicID()), p.id)
+		a.Folder = tier.FolderOf(p.newest().ClusterID(), p.Edition().String(), p.id)
 	}
 	return a, ok
 }

@@ -70,7 +70,7 @@ func (s *Set) remove(image *metadata.Image) {
 		var err error
 		if l.discard { // perhaps the folder has no topic id
 			err = l.dir.MarkStray(l.Topic, l.Partition)
-		} else {
+		} else if !s.setAsideFormer(image, l.dir, l.FoundLog) {
 			err = l.dir.DeleteFound(l.FoundLog)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, logstore.ErrOffline) {
@@ -79,12 +79,13 @@ func (s *Set) remove(image *metadata.Image) {
 	}
 	logs := make(map[*logstore.Dir][]*logstore.Log)
 	for _, p := range gone {
-		if t, ok := image.Topic(p.topic); ok && t.ID == p.Log().TopicID() {
+		if t, ok := image.Topic(p.topic); ok && t.ID == p.Log().TopicID() && int(p.id) < len(t.Partitions) {
 			s.applyRole(image, p, &t.Partitions[p.id]) // clients learn that another broker leads
 		}
 		p.stop()
-		log := p.Log()
-		logs[log.Dir()] = append(logs[log.Dir()], log)
+		if log := p.Log(); !s.setAsideFormer(image, log.Dir(), logstore.FoundLog{Topic: p.topic, Partition: p.id, TopicID: log.TopicID()}) {
+			logs[log.Dir()] = append(logs[log.Dir()], log)
+		}
 	}
 	for _, d := range s.opts.Dirs {
 		if err := d.Delete(logs[d]...); err != nil {

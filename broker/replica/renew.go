@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	errRenewing = errors.New("the damaged log is being replaced")
+	errRenewing = errors.New("the log is being replaced")
 	errNeeded   = errors.New("the partition has changed, and may need this log")
 )
 
@@ -31,11 +31,6 @@ func (s *Set) Renew(p *Partition, leave func() error) error {
 	if now := p.State(); now.LeaderEpoch < next || now.Leader == metadata.NoLeader || !slices.Contains(now.BeganEmpty, p.nodeID) {
 		return errNeeded
 	}
-	return s.replace(p, log)
-}
-
-// replace keeps the log of a partition as stray, and opens an empty one. The caller holds applyMu.
-func (s *Set) replace(p *Partition, log *logstore.Log) error {
 	defer s.resumeMoves()
 	if !s.withdraw(p, log) {
 		return errNeeded

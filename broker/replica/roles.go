@@ -97,6 +97,9 @@ func (s *Set) applyRole(image *metadata.Image, p *Partition, state *metadata.Par
 	if state.Copy.Awaits(s.opts.NodeID) {
 		s.uncleared.Store(true)
 	}
+	if p.history < state.History { // Apply replaces it
+		p.stop()
+	}
 	if own, _ := image.Broker(s.opts.NodeID); own.Unclean && state.Leader == s.opts.NodeID {
 		return
 	}

@@ -132,7 +132,7 @@ func inheritStart(log, from *logstore.Log) error {
 // RaiseStart returns the log start of a partition without a leader, after raising it to `least`. A failure must not prevent the election.
 func (s *Set) RaiseStart(t *metadata.Topic, partition int32, least int64) int64 {
 	p, err := s.GetByID(t.ID, t.Name, partition)
-	if err != nil || t.Partitions[partition].Copy.Awaits(s.opts.NodeID) {
+	if err != nil || p.history != t.Partitions[partition].History {
 		return least
 	}
 	if err := raiseStart(p.Log(), least); err != nil {

@@ -98,10 +98,15 @@ func (s *Set) chooseLog(tp topicPartition, cfg logstore.Config, t *metadata.Topi
 		b, err = d.Open(tp.topic, tp.partition, t.ID, cfg)
 	}
 	if err == nil {
-		if b.IsNewerThan(a) {
+		ofA, _ := a.History() // an error takes the directory offline
+		ofB, _ := b.History()
+		if ofB > ofA || ofB == ofA && b.IsNewerThan(a) {
 			a, b = b, a
 		}
-		err = errors.Join(inheritStart(a, b), b.Dir().CloseAsStray(b))
+		if ofA == ofB {
+			err = inheritStart(a, b)
+		}
+		err = errors.Join(err, b.Dir().CloseAsStray(b))
 		s.partitionsIn[first]--
 		s.logDirs[tp] = a.Dir()
 		s.partitionsIn[a.Dir()]++

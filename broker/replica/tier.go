@@ -18,7 +18,7 @@ func (p *Partition) Tier() tier.Pointer {
 	if p.newest == nil {
 		return tier.Pointer{}
 	}
-	return p.newest().Tier(p.TopicID(), p.id)
+	return p.newest().TierIn(p.Edition(), p.id)
 }
 
 // Offsets returns the offsets as clients see them.

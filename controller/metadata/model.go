@@ -84,6 +84,9 @@ type PartitionState struct {
 	Offers []Offer
 	// Copy is nil unless a mirror copies the partition, or has copied it. It is used from Format5 on.
 	Copy *Copy
+	// History grows each time that a mirror begins the partition anew under its topic id, and outlives the mirror. Logs, pointers and objects
+	// carry it, and are not used in another one. It comes from the clock, so it also grows across a deletion or a restore.
+	History int64
 
 	ModRevision int64 // the store's revision of this state, for compare-and-swap
 }
@@ -112,7 +115,7 @@ type Offer struct {
 // Equal reports whether two states are the same. It ignores ModRevision and Damaged.
 func (p PartitionState) Equal(q PartitionState) bool {
 	return p.Leader == q.Leader && p.LeaderEpoch == q.LeaderEpoch && p.PartitionEpoch == q.PartitionEpoch &&
-		p.Recovering == q.Recovering && p.Automatic == q.Automatic && slices.Equal(p.Replicas, q.Replicas) && slices.Equal(p.ISR, q.ISR) &&
+		p.History == q.History && p.Recovering == q.Recovering && p.Automatic == q.Automatic && slices.Equal(p.Replicas, q.Replicas) && slices.Equal(p.ISR, q.ISR) &&
 		slices.Equal(p.ELR, q.ELR) && p.ELRMin == q.ELRMin && slices.Equal(p.LastKnownELR, q.LastKnownELR) &&
 		slices.Equal(p.Adding, q.Adding) && slices.Equal(p.Removing, q.Removing) && slices.Equal(p.BeganEmpty, q.BeganEmpty) &&
 		slices.Equal(p.Awaited, q.Awaited) && slices.Equal(p.Crashed, q.Crashed) && slices.Equal(p.Offers, q.Offers) && p.Copy.equal(q.Copy)

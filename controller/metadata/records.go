@@ -64,6 +64,9 @@ func (p PartitionState) Encode() []byte {
 		m = appendInt(m, 4, o.End)
 		b = appendBytes(b, 15, appendInt(m, 5, o.Start))
 	}
+	if p.History != 0 {
+		b = appendInt(b, 18, p.History)
+	}
 	if p.Copy != nil {
 		b = appendBytes(b, 17, p.Copy.encode())
 	}
@@ -111,6 +114,8 @@ func decodePartitionState(v []byte, rev int64) (p PartitionState, err error) {
 			p.Automatic = f.bool()
 		case 17:
 			p.Copy, f.err = decodeCopy(f.bytes)
+		case 18:
+			p.History = f.int64()
 		}
 	}
 	if p.ISR == nil {

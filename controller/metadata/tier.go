@@ -25,7 +25,7 @@ func (k tierKey) shard() uint8 { return idShard(k.topic) + uint8(k.partition) }
 
 type tierRecord struct {
 	tier.Pointer
-	rev int64
+	history, rev int64
 }
 
 // tiers is a part of an Image.
@@ -37,8 +37,13 @@ type tiers struct {
 
 // Tier returns the pointer of a partition, which is zero if it has none.
 func (i *Image) Tier(topic [16]byte, partition int32) tier.Pointer {
-	k := tierKey{topic, partition}
-	if r, ok := i.tiers.pointers.get(k.shard(), k); ok {
+	return i.TierIn(i.Edition(topic, partition), partition)
+}
+
+// TierIn is Tier for one history. So the write that begins a history also ends the pointer.
+func (i *Image) TierIn(e Edition, partition int32) tier.Pointer {
+	k := tierKey{e.Topic, partition}
+	if r, ok := i.tiers.pointers.get(k.shard(), k); ok && r.history == e.History {
 		return r.Pointer
 	}
 	return tier.Pointer{}
@@ -70,13 +75,18 @@ func DeleteTier(topic [16]byte) store.Op {
 
 // SetTier returns the transaction that replaces the Image's pointer of a partition.
 func (i *Image) SetTier(topic [16]byte, partition int32, p tier.Pointer) (store.Cond, store.Op) {
-	k, key := tierKey{topic, partition}, tierPrefix+PartitionKey(topic, partition)[len(partitionsPrefix):]
+	return i.SetTierIn(i.Edition(topic, partition), partition, p)
+}
+
+// SetTierIn is SetTier for one history.
+func (i *Image) SetTierIn(e Edition, partition int32, p tier.Pointer) (store.Cond, store.Op) {
+	k, key := tierKey{e.Topic, partition}, tierPrefix+PartitionKey(e.Topic, partition)[len(partitionsPrefix):]
 	cond := store.IfAbsent(key)
 	if r, ok := i.tiers.pointers.get(k.shard(), k); ok {
 		cond.Rev = r.rev
 	}
 	var value []byte
-	for n, field := range pointerFields(&p, new(int64(p.LastCRC))) {
+	for n, field := range pointerFields(&p, new(int64(p.LastCRC)), &e.History) {
 		switch v := field.(type) {
 		case *bool:
 			value = appendBool(value, protowire.Number(n), *v)
@@ -89,12 +99,12 @@ func (i *Image) SetTier(topic [16]byte, partition int32, p tier.Pointer) (store.
 	return cond, store.Put(key, value)
 }
 
-func pointerFields(p *tier.Pointer, crc *int64) into {
+func pointerFields(p *tier.Pointer, crc, history *int64) into {
 	return into{
 		1: &p.Stamp.Generation, 2: &p.Stamp.LeaderEpoch, 3: &p.Stamp.BrokerEpoch, 4: &p.Stamp.Sequence,
 		5: &p.Off, 6: &p.Start, 7: &p.Adopted, 8: &p.Fork, 9: &p.Borrowed,
 		10: &p.Base, 11: &p.End, 12: &p.Bytes, 13: &p.Time, 14: &p.First.Base, 15: &p.First.End, 16: &p.First.Bytes, 17: &p.First.Time,
-		18: &p.FirstEpoch, 19: &p.LastEpoch, 20: crc, 21: &p.Complete, 22: &p.Cold.End, 23: &p.Cold.Time,
+		18: &p.FirstEpoch, 19: &p.LastEpoch, 20: crc, 21: &p.Complete, 22: &p.Cold.End, 23: &p.Cold.Time, 24: history,
 	}
 }
 
@@ -117,7 +127,7 @@ func (e *imageEdit) tierPointer(ev store.Event) error {
 	}
 	k, r, before := tierKey{id, n}, &tierRecord{rev: ev.ModRevision}, e.tier.pointers.n
 	var crc int64
-	err := decode(ev.Value, pointerFields(&r.Pointer, &crc))
+	err := decode(ev.Value, pointerFields(&r.Pointer, &crc, &r.history))
 	if r.LastCRC = uint32(crc); err != nil {
 		r.Pointer = tier.Pointer{} // the next leader adopts the bucket's manifest
 	}

@@ -19,21 +19,29 @@ const (
 
 // TierDeletion says that the objects of a deleted topic must go, if the cluster still owns the bucket in this generation.
 type TierDeletion struct {
-	Topic      [16]byte
+	Edition
 	Generation int64
+}
+
+// TierDeletions returns what the deletion of the topic records. The objects of earlier histories stay, like stray logs.
+func (t *Topic) TierDeletions(generation int64) (all []TierDeletion) {
+	for _, history := range t.Histories() {
+		all = append(all, TierDeletion{Edition{t.ID, history}, generation})
+	}
+	return all[:min(len(all), store.MaxTxnOps/2)] // the verdict names the folders of the others
 }
 
 // Record returns the write that stores the deletion.
 func (d TierDeletion) Record() store.Op {
-	return store.Put(TierDeletionsPrefix+FormatID(d.Topic), strconv.AppendInt(nil, d.Generation, 10))
+	return store.Put(TierDeletionsPrefix+d.String(), strconv.AppendInt(nil, d.Generation, 10))
 }
 
 // TierDeletions returns the readable deletions among keys.
 func TierDeletions(kvs []store.KV) (all []TierDeletion) {
 	for _, kv := range kvs {
-		id, ok := ParseID(strings.TrimPrefix(kv.Key, TierDeletionsPrefix))
+		e, ok := ParseEdition(strings.TrimPrefix(kv.Key, TierDeletionsPrefix))
 		if generation, err := strconv.ParseInt(string(kv.Value), 10, 64); ok && err == nil {
-			all = append(all, TierDeletion{id, generation})
+			all = append(all, TierDeletion{e, generation})
 		}
 	}
 	return all

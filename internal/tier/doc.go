@@ -9,6 +9,8 @@
 //	CLUSTER/topics/ID/PARTITION/STAMP.log              batches, as in a segment
 //	CLUSTER/topics/ID/PARTITION/STAMP.aborted          all aborted transactions that overlap those batches
 //
+// ID is the topic's id. Partitions that a mirror has begun add a dot and their history, so each copy has its own folder.
+//
 // # The order of writes
 //
 //  1. The leader uploads batches below the last stable offset.

@@ -7,6 +7,7 @@ package hint
 
 import (
 	"context"
+	"io"
 	"time"
 
 	"blumfeld/controller"
@@ -55,6 +56,9 @@ func SkipProducers(ctx context.Context, s store.Store, image *metadata.Image, no
 
 // Await makes all partitions wait for the logs of these brokers. Those that run start again. The conditions are for this last step.
 func Await(ctx context.Context, c *controller.Controller, s store.Store, brokers []int32, now time.Time, conds ...store.Cond) error {
+	if err := PauseMirrors(ctx, c.Image(), s, io.Discard); err != nil {
+		return err
+	}
 	if err := c.Undecide(ctx, epochAt(now)); err != nil {
 		return err
 	}

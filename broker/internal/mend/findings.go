@@ -72,7 +72,7 @@ func (m *Mender) AddFindings(v *verdict.Verdict, sees func(topic string) bool) {
 func (r *repair) remedy(s state) (advice string, _ []verdict.Command) {
 	image, topic, me := r.Controller.Image(), r.log.Topic(), r.NodeID
 	var replicas []int32
-	if t, ok := image.TopicByID(r.log.TopicID()); ok {
+	if t, ok := image.TopicByID(r.log.TopicID()); ok && int(r.log.Partition()) < len(t.Partitions) {
 		replicas = t.Partitions[r.log.Partition()].Replicas
 	}
 	run := func(args []string, operands ...string) verdict.Command {

@@ -183,7 +183,10 @@ func (r *repair) obstacle(now metadata.PartitionState) stage {
 		return noRoom
 	}
 	strays, _ := r.log.Dir().Strays() // a directory that cannot be read will fail the rename too
-	if len(slices.DeleteFunc(strays, func(s logstore.Stray) bool { return s.TopicID != r.log.TopicID() || s.Partition != r.log.Partition() })) >= maxStrays {
+	if len(slices.DeleteFunc(strays, func(s logstore.Stray) bool {
+		return s.TopicID != r.log.TopicID() || s.Partition != r.log.Partition() ||
+			s.History != now.History
+	})) >= maxStrays {
 		return tooOften
 	}
 	return working

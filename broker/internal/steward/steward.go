@@ -49,6 +49,7 @@ type Steward struct {
 
 	mu      sync.Mutex // also guards the errors of the jobs
 	unknown []string
+	strays  []estate.Stray // replaced, never changed
 }
 
 type job struct {
@@ -79,7 +80,7 @@ func (s *Steward) Apply(image *metadata.Image) {
 	urgent := []int64{int64(image.ControllerID()), int64(len(image.AwaitedBrokers())), image.TierOwner().Generation, int64(s.period())}
 	for t := range image.Topics() {
 		if image.Tiered(t) || slices.Contains(ownTopics(), t.Name) {
-			urgent = append(urgent, t.ModRevision, t.ConfigRevision)
+			urgent = append(append(urgent, t.ModRevision, t.ConfigRevision), t.Histories()...)
 		}
 	}
 	if slices.Equal(urgent, s.urgent) {
@@ -181,8 +182,10 @@ func (s *Steward) presides(image *metadata.Image) bool {
 
 func (s *Steward) clean(ctx context.Context, image *metadata.Image) (err error) {
 	var unknown []string
+	var strays []estate.Stray
 	if s.presides(image) {
-		j := estate.Janitor{Cluster: s.cluster, Controller: s.o.Controller, ReadOnly: config.TierReadOnly.Of(s.o.Values())}
+		j := s.janitor()
+		j.Found = func(found estate.Stray) { strays = append(strays, found) }
 		if err = j.Bury(ctx); err == nil {
 			unknown, err = j.Sweep(ctx)
 		}
@@ -192,6 +195,31 @@ func (s *Steward) clean(ctx context.Context, image *metadata.Image) (err error) 
 	if len(unknown) > 0 && !slices.Equal(unknown, s.unknown) {
 		s.o.Logger.Warn("the bucket has objects of no tiered topic, and they are kept", "folders", len(unknown), "first", unknown[:min(len(unknown), 10)])
 	}
-	s.unknown = unknown
+	s.unknown, s.strays = unknown, strays
 	return err
+}
+
+func (s *Steward) janitor() estate.Janitor {
+	return estate.Janitor{Cluster: s.cluster, Controller: s.o.Controller, ReadOnly: config.TierReadOnly.Of(s.o.Values())}
+}
+
+// Strays returns those in the bucket, if this broker looks for them. It sends no request. s can be nil.
+func (s *Steward) Strays() []estate.Stray {
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.strays
+}
+
+// DeleteStray deletes one of Strays.
+func (s *Steward) DeleteStray(ctx context.Context, stray estate.Stray) error {
+	if err := s.janitor().DeleteStray(ctx, stray); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.strays = slices.DeleteFunc(slices.Clone(s.strays), func(other estate.Stray) bool { return other.Folder == stray.Folder })
+	return nil
 }

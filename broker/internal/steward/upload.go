@@ -216,7 +216,7 @@ func (s *Steward) saveIdle(ctx context.Context) error {
 			continue
 		}
 		for n := range int32(len(t.Partitions)) {
-			f, at := tier.FolderOf(s.cluster.ID, metadata.FormatID(t.ID), n), image.Tier(t.ID, n)
+			f, at := tier.FolderOf(s.cluster.ID, image.Edition(t.ID, n).String(), n), image.Tier(t.ID, n)
 			if p := s.led(image, t.ID, n); p != nil && at.Live() && p.Log().Offsets().LogEnd <= at.Next() {
 				idle[f] = estate.Idle{End: at.End, Time: now}
 			} else if old := s.idle[f]; old.Time > at.Complete {

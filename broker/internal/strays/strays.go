@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"log/slog"
 
+	"blumfeld/broker/internal/steward"
 	"blumfeld/broker/peer"
 	"blumfeld/broker/replica"
 	"blumfeld/internal/private"
@@ -20,7 +21,8 @@ type Keeper struct {
 	NodeID  int32
 	Set     *replica.Set
 	Connect func(broker int32) *peer.Peer
-	Rate    func() int64 // the bytes that leaders may read for a proof, per second
+	Rate    func() int64            // the bytes that leaders may read for a proof, per second
+	Steward func() *steward.Steward // has the strays in the bucket
 	Logger  *slog.Logger
 }
 
@@ -47,21 +49,44 @@ func (k *Keeper) find() (all []stray, _ error) {
 	return all, nil
 }
 
-func (k *Keeper) describe(s stray) verdict.Stray {
-	return verdict.Stray{Broker: k.NodeID, Dir: s.dir.Path(), Folder: s.Folder, Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes}
+// listed is a stray as users see it, on a disk or in the bucket.
+type listed struct {
+	verdict.Stray
+	delete func(context.Context) error
+}
+
+func (k *Keeper) describe(s stray) listed {
+	return listed{
+		verdict.Stray{Broker: k.NodeID, Dir: s.dir.Path(), Folder: s.Folder, Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes},
+		func(context.Context) error { return s.dir.DeleteStray(s.Folder) },
+	}
+}
+
+func (k *Keeper) describeAll() (all []listed, _ error) {
+	local, err := k.find()
+	for _, s := range local {
+		all = append(all, k.describe(s))
+	}
+	for _, s := range k.Steward().Strays() {
+		all = append(all, listed{ // the cluster id can begin with a dash, and then the folder would look like a flag
+			verdict.Stray{Broker: k.NodeID, Dir: "tier", Folder: "/" + string(s.Folder), Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes},
+			func(ctx context.Context) error { return k.Steward().DeleteStray(ctx, s) },
+		})
+	}
+	return all, err
 }
 
 func (k *Keeper) list(context.Context, private.Call, private.Rights) (any, []byte, error) {
-	all, err := k.find()
+	all, err := k.describeAll()
 	var out verdict.StrayList
 	for _, s := range all {
-		out.Strays = append(out.Strays, k.describe(s))
+		out.Strays = append(out.Strays, s.Stray)
 	}
 	return out, nil, err
 }
 
 // delete returns the strays that it has deleted. The caller's names only select among the broker's own, so they never become paths.
-func (k *Keeper) delete(_ context.Context, c private.Call, rights private.Rights) (any, []byte, error) {
+func (k *Keeper) delete(ctx context.Context, c private.Call, rights private.Rights) (any, []byte, error) {
 	var folders []string
 	if err := json.Unmarshal(c.Args, &folders); err != nil {
 		return nil, nil, err
@@ -70,7 +95,7 @@ func (k *Keeper) delete(_ context.Context, c private.Call, rights private.Rights
 	for _, folder := range folders {
 		named[folder] = true
 	}
-	all, err := k.find()
+	all, err := k.describeAll()
 	for _, s := range all {
 		if err == nil && named[s.Folder] {
 			err = rights.Check(acl.Delete, acl.Topic(s.Topic))
@@ -81,19 +106,19 @@ func (k *Keeper) delete(_ context.Context, c private.Call, rights private.Rights
 	}
 	var out verdict.StrayList
 	for _, s := range all {
-		if named[s.Folder] && k.remove(s, "a user has asked for it") {
-			out.Strays = append(out.Strays, k.describe(s))
+		if named[s.Folder] && k.remove(ctx, s, "a user has asked for it") {
+			out.Strays = append(out.Strays, s.Stray)
 		}
 	}
 	return out, nil, nil
 }
 
-func (k *Keeper) remove(s stray, why string) bool {
-	err := s.dir.DeleteStray(s.Folder)
+func (k *Keeper) remove(ctx context.Context, s listed, why string) bool {
+	err := s.delete(ctx)
 	if err != nil {
-		k.Logger.Error("cannot delete a stray folder", "dir", s.dir.Path(), "folder", s.Folder, "err", err)
+		k.Logger.Error("cannot delete a stray folder", "dir", s.Dir, "folder", s.Folder, "err", err)
 	} else {
-		k.Logger.Warn("a stray folder is deleted", "dir", s.dir.Path(), "folder", s.Folder, "reason", why)
+		k.Logger.Warn("a stray folder is deleted", "dir", s.Dir, "folder", s.Folder, "reason", why)
 	}
 	return err == nil
 }

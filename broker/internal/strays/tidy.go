@@ -44,7 +44,7 @@ func (k *Keeper) Tidy(ctx context.Context, start *metadata.Image) {
 			case errLater:
 				return false
 			case nil:
-				k.remove(s, "the replica was moved, and the leader has its records")
+				k.remove(ctx, k.describe(s), "the replica was moved, and the leader has its records")
 			default:
 				k.Logger.Info("a stray folder stays", "folder", s.Folder, "reason", err)
 			}
@@ -61,7 +61,8 @@ func stateOf(img *metadata.Image, s stray) (p metadata.PartitionState, ok bool) 
 	if !ok || int(s.Partition) >= len(t.Partitions) {
 		return p, false
 	}
-	return t.Partitions[s.Partition], true
+	p = t.Partitions[s.Partition]
+	return p, p.History == s.History
 }
 
 // prove lets the leader compare all batches of a stray with its own.

@@ -196,7 +196,7 @@ func TestKnownPointerProvesNothingAboutLogs(t *testing.T) {
 	f.upload(tier.Stamp{Sequence: 1})
 	known := f.found().Partitions[0].Pointer
 	known.Adopted = false
-	topics, err := f.TopicsSince(t.Context(), func([16]byte, int32) tier.Pointer { return known })
+	topics, err := f.TopicsSince(t.Context(), func(metadata.Edition, int32) tier.Pointer { return known })
 	f.check(err)
 	if at := topics[0].Partitions[0].Pointer; !at.Adopted || at.Fork != 0 {
 		t.Errorf("a log that differs would not be kept whole: %+v", at)

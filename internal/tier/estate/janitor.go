@@ -42,7 +42,8 @@ func (c Cluster) list(ctx context.Context) (folders, marks []string, err error) 
 type Janitor struct {
 	Cluster
 	Controller *controller.Controller
-	ReadOnly   bool // this broker must not change the bucket, whatever the metadata says
+	ReadOnly   bool        // this broker must not change the bucket, whatever the metadata says
+	Found      func(Stray) // is called by Sweep; can be nil
 }
 
 func (j Janitor) owner(image *metadata.Image) tier.Owner {
@@ -64,13 +65,13 @@ func (j Janitor) Bury(ctx context.Context) error {
 	o := j.owner(image)
 	var marked []string
 	for _, d := range deletions {
-		if _, back := image.TopicByID(d.Topic); back || o.ReadOnly || d.Generation != o.Generation {
+		if _, back := topicOf(image, d.Edition); back || o.ReadOnly || d.Generation != o.Generation {
 			continue
 		}
 		if err := o.Check(ctx, j.Bucket, j.ID); err != nil {
 			return err
 		}
-		id := metadata.FormatID(d.Topic)
+		id := d.String()
 		if err := tier.WriteJSON(ctx, j.Bucket, j.markKey(id), mark{o.Generation}); err != nil {
 			return err
 		}
@@ -102,8 +103,8 @@ func (j Janitor) Sweep(ctx context.Context) (unknown []string, err error) {
 		return nil, err
 	}
 	tiered := func(name string) bool {
-		id, _ := metadata.ParseID(name)
-		t, ok := image.TopicByID(id)
+		e, _ := metadata.ParseEdition(name)
+		t, ok := topicOf(image, e)
 		return ok && image.Tiered(t)
 	}
 	for _, name := range marks {
@@ -114,13 +115,18 @@ func (j Janitor) Sweep(ctx context.Context) (unknown []string, err error) {
 		}
 	}
 	for _, name := range folders {
-		if tiered(name) || slices.ContainsFunc(deletions, func(d metadata.TierDeletion) bool { return metadata.FormatID(d.Topic) == name }) {
+		if slices.ContainsFunc(deletions, func(d metadata.TierDeletion) bool { return d.String() == name }) {
 			continue
 		}
-		if has(marks, name) {
+		if !tiered(name) && has(marks, name) {
 			if err := j.purge(ctx, j.owner(image), name); err != nil && !broken(err) {
 				return nil, err
 			}
+		}
+		if strays, err := j.findStrays(ctx, image, name, marks); err != nil {
+			return nil, err
+		} else if strays || tiered(name) {
+			continue
 		}
 		folder := tier.TopicFolder(j.ID, name)
 		if err := j.Bucket.List(ctx, folder, func(bucket.Object) error { return errFound }); errors.Is(err, errFound) {
@@ -157,6 +163,10 @@ func (j Janitor) purge(ctx context.Context, o tier.Owner, id string) error {
 	}); err != nil || void {
 		return err
 	}
+	return j.delete(ctx, o, manifests, others)
+}
+
+func (j Janitor) delete(ctx context.Context, o tier.Owner, manifests, others []string) error {
 	if err := o.Check(ctx, j.Bucket, j.ID); err != nil {
 		return err
 	}

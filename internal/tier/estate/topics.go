@@ -12,9 +12,10 @@ import (
 	"blumfeld/internal/tier"
 )
 
-// Topic is what the bucket has of a topic.
+// Topic is what the bucket has of an edition of a topic.
 type Topic struct {
 	ID         [16]byte
+	History    int64
 	Name       string // "" if no manifest tells it
 	Deleted    bool
 	Partitions map[int32]Partition // those that have objects
@@ -23,6 +24,7 @@ type Topic struct {
 
 // Partition is what the bucket has of a partition.
 type Partition struct {
+	History  int64
 	Pointer  tier.Pointer // to the highest manifest; the known pointer if this cannot be read
 	Producer int64        // no batch has a higher producer id
 	Complete int64        // the bucket has all records that were stable at this time, in ms since 1970; 0: unknown
@@ -33,11 +35,11 @@ type Partition struct {
 
 // Topics is TopicsSince for a caller without pointers.
 func (c Cluster) Topics(ctx context.Context) ([]Topic, error) {
-	return c.TopicsSince(ctx, func([16]byte, int32) tier.Pointer { return tier.Pointer{} })
+	return c.TopicsSince(ctx, func(metadata.Edition, int32) tier.Pointer { return tier.Pointer{} })
 }
 
 // TopicsSince returns the topics that have objects or a mark, sorted by their ids. `known` returns the pointers of older metadata.
-func (c Cluster) TopicsSince(ctx context.Context, known func([16]byte, int32) tier.Pointer) (topics []Topic, err error) {
+func (c Cluster) TopicsSince(ctx context.Context, known func(metadata.Edition, int32) tier.Pointer) (topics []Topic, err error) {
 	idle, err := c.idle(ctx)
 	if err != nil {
 		return nil, err
@@ -47,11 +49,11 @@ func (c Cluster) TopicsSince(ctx context.Context, known func([16]byte, int32) ti
 		return nil, err
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(folders, marks)))) {
-		id, ok := metadata.ParseID(name)
+		e, ok := metadata.ParseEdition(name)
 		if !ok {
 			continue
 		}
-		t := Topic{ID: id, Deleted: has(marks, name), Partitions: make(map[int32]Partition)}
+		t := Topic{ID: e.Topic, History: e.History, Deleted: has(marks, name), Partitions: make(map[int32]Partition)}
 		if has(folders, name) {
 			if err := c.readTopic(ctx, &t, known, idle); err != nil {
 				return nil, err
@@ -62,13 +64,29 @@ func (c Cluster) TopicsSince(ctx context.Context, known func([16]byte, int32) ti
 	return topics, nil
 }
 
+// Latest merges the editions of each topic. A partition comes from its latest one, and nothing comes from before a deletion.
+func Latest(editions []Topic) map[[16]byte]Topic {
+	slices.SortStableFunc(editions, func(a, b Topic) int { return cmp.Compare(a.History, b.History) })
+	topics := make(map[[16]byte]Topic)
+	for _, t := range editions {
+		for n, p := range topics[t.ID].Partitions {
+			if _, later := t.Partitions[n]; !later && !t.Deleted {
+				t.Name, t.Damaged, t.Partitions[n] = cmp.Or(t.Name, p.topic), append(t.Damaged, p.damaged...), p
+			}
+		}
+		topics[t.ID] = t
+	}
+	return topics
+}
+
 func has(sorted []string, name string) bool {
 	_, found := slices.BinarySearch(sorted, name)
 	return found
 }
 
-func (c Cluster) readTopic(ctx context.Context, t *Topic, known func([16]byte, int32) tier.Pointer, idle map[tier.Folder]Idle) error {
-	id := metadata.FormatID(t.ID)
+func (c Cluster) readTopic(ctx context.Context, t *Topic, known func(metadata.Edition, int32) tier.Pointer, idle map[tier.Folder]Idle) error {
+	e := metadata.Edition{Topic: t.ID, History: t.History}
+	id := e.String()
 	var m mark
 	if t.Deleted {
 		if err := tier.ReadJSON(ctx, c.Bucket, c.markKey(id), &m); broken(err) {
@@ -87,13 +105,13 @@ func (c Cluster) readTopic(ctx context.Context, t *Topic, known func([16]byte, i
 			continue
 		}
 		f := tier.FolderOf(c.ID, id, int32(n))
-		p, err := c.partition(ctx, f, known(t.ID, int32(n)))
+		p, err := c.partition(ctx, f, known(e, int32(n)))
 		if err != nil {
 			return err
 		} else if p == nil {
 			continue
 		}
-		if p.Pointer.End >= idle[f].End {
+		if p.History = t.History; p.Pointer.End >= idle[f].End {
 			p.Complete = max(p.Complete, idle[f].Time)
 		}
 		if len(p.damaged) > 0 {

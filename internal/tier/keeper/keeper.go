@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"blumfeld/broker/replica"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
@@ -76,7 +78,12 @@ func (k *Keeper) DeleteRecords(ctx context.Context, p *replica.Partition, leader
 }
 
 func (k *Keeper) move(ctx context.Context, p *replica.Partition, epoch, nextEpoch int32, edit func(tier.Pointer) (tier.Pointer, error)) error {
-	return k.o.Controller.MoveTier(ctx, p.TopicID(), p.ID(), epoch, nextEpoch, edit)
+	return k.o.Controller.MoveTier(ctx, p.TopicID(), p.ID(), epoch, nextEpoch, func(at tier.Pointer) (tier.Pointer, error) {
+		if k.o.Controller.Image().Edition(p.TopicID(), p.ID()) != p.Edition() { // after a deletion, the id and the epoch can both return
+			return at, kerr.FencedLeaderEpoch
+		}
+		return edit(at)
+	})
 }
 
 // Status says how the uploads of a partition are doing.

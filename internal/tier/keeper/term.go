@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"blumfeld/broker/replica"
-	"blumfeld/controller/metadata"
 	"blumfeld/internal/tier"
 	"blumfeld/logstore"
 )
@@ -59,7 +58,7 @@ func (k *Keeper) term(p *replica.Partition) *term {
 	if t == nil || t.epoch < s.LeaderEpoch {
 		now := k.o.Now()
 		t = &term{
-			Keeper: k, p: p, epoch: s.LeaderEpoch, cluster: cluster, folder: tier.FolderOf(cluster, metadata.FormatID(p.TopicID()), p.ID()),
+			Keeper: k, p: p, epoch: s.LeaderEpoch, cluster: cluster, folder: tier.FolderOf(cluster, p.Edition().String(), p.ID()),
 			complete: now, sweepAt: now.Add(k.o.Interval), sweepPause: k.o.Interval,
 		}
 		k.terms[p] = t
@@ -90,7 +89,7 @@ func (t *term) look() (v view, err error) {
 	}
 	// The pointer is read after the offsets, because it moves before the local start.
 	v = view{now: t.o.Now(), Offsets: log.Offsets(), at: t.p.Tier(), policy: t.o.Policy(image, topic), full: log.Dir().Full()}
-	if newest, ok := t.o.Controller.Image().TopicByID(topic.ID); !ok || newest.Partitions[t.p.ID()].LeaderEpoch > t.epoch {
+	if newest, ok := t.o.Controller.Image().TopicByID(topic.ID); !ok || int(t.p.ID()) >= len(newest.Partitions) || newest.Partitions[t.p.ID()].LeaderEpoch > t.epoch {
 		return v, errOvertaken // the log has not been compared with a pointer of that epoch
 	}
 	if !v.policy.Enabled && !v.at.Live() {

@@ -1,0 +1,105 @@
+package logstore
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"blumfeld/logstore/vfs"
+)
+
+// Logs with one topic id can have different records at the same offsets. A number beside the id tells such histories apart.
+
+const historyLine = "\nhistory: "
+
+// NoHistory is the history of a folder that is missing or has no topic id. That of a log without SetHistory is 0.
+const NoHistory = -1
+
+// History reads the history of a log, which need not be open.
+func (d *Dir) History(topic string, partition int32) (int64, error) {
+	if err := d.usable(); err != nil {
+		return NoHistory, err
+	}
+	history, err := d.readHistory(d.file(topicPartition{topic, partition}.name()))
+	return history, d.failed("read", err)
+}
+
+// History is [Dir.History], also for a future log.
+func (l *Log) History() (int64, error) {
+	history, err := l.dir.readHistory(l.path)
+	return history, l.failed("read", err)
+}
+
+func (d *Dir) readHistory(folder string) (int64, error) {
+	p, err := vfs.ReadFile(d.fs, path.Join(folder, partitionMetadataFile), maxMetaBytes)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return NoHistory, err
+	}
+	if _, err := parsePartitionMetadata(p); err != nil {
+		return NoHistory, nil
+	}
+	_, text, found := strings.Cut(string(p), historyLine)
+	history, err := strconv.ParseUint(strings.TrimSpace(text), 10, 62)
+	if found && err != nil {
+		return NoHistory, nil
+	}
+	return int64(history), nil
+}
+
+// SetHistory stores the history of a log that nobody uses yet, and waits for the disk.
+func (l *Log) SetHistory(history int64) error {
+	return l.locked(func() error {
+		defer l.noteIDFile()
+		text := fmt.Append(formatPartitionMetadata(l.topicID), historyLine, history)
+		return l.failed("write the history", vfs.WriteFileAtomic(l.dir.fs, l.path, l.file(partitionMetadataFile), text))
+	})
+}
+
+// SetAside makes room for a new log with the same topic id. The old one can be open, closed or missing. If it has records, it becomes a stray.
+func (d *Dir) SetAside(topic string, partition int32) error {
+	tp := topicPartition{topic, partition}
+	if err := d.vacate(tp); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	_, unsaved := d.catalog.unsaved[tp]
+	d.mu.Unlock()
+	if unsaved { // after a crash, the old record would pass for that of the new log
+		return d.save()
+	}
+	return nil
+}
+
+func (d *Dir) vacate(tp topicPartition) error {
+	files, err := d.fs.ReadDir(d.file(tp.name()))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return d.failed("read", err)
+	}
+	used := slices.ContainsFunc(files, func(f vfs.Entry) bool {
+		if !strings.Contains(f.Name, logSuffix) || strings.HasSuffix(f.Name, deletedSuffix) {
+			return false
+		}
+		info, err := d.fs.Stat(path.Join(d.file(tp.name()), f.Name))
+		return err != nil || info.Size > 0
+	})
+	d.mu.Lock()
+	l := d.catalog.get(tp).log
+	d.mu.Unlock()
+	switch {
+	case l != nil && used:
+		_ = l.Flush() // a damaged log must go too
+		return d.CloseAsStray(l)
+	case l != nil:
+		return d.Delete(l)
+	case used:
+		return d.MarkStray(tp.topic, tp.partition)
+	case err == nil:
+		return d.DeleteClosed(tp.topic, tp.partition)
+	}
+	d.Forget(tp.topic, tp.partition)
+	return nil
+}
