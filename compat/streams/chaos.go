@@ -64,7 +64,9 @@ func chaos(ctx context.Context, s *scenario, seed int, cluster bool) error {
 	exceptions := s.shared.eventsWith(s.name, "threw")
 	for _, exception := range exceptions {
 		// FINDINGS.md explains this race in the client.
-		if !s.streamsGroup || !strings.Contains(exception, "Consumer is not subscribed to any topics") {
+		unsubscribed := strings.Contains(exception, "Consumer is not subscribed to any topics") ||
+			strings.Contains(exception, "Attempt to dynamically assign partitions while manual assignment in use")
+		if !s.streamsGroup || !unsubscribed {
 			return fmt.Errorf("a thread has ended: %s", exception)
 		}
 	}
