@@ -27,11 +27,10 @@ func (s *Service) Batches(ctx context.Context) (topic [16]byte, batches []byte, 
 
 // SkipIDs is for schemas that come from a backup. Records can have the ids of later ones, which no new schema may get.
 func SkipIDs(ctx context.Context, s store.Store) error {
-	const gap = 100_000
 	kvs, _, err := s.Range(ctx, idsPrefix)
 	for _, kv := range kvs {
-		if id, damaged := strconv.Atoi(string(kv.Value)); err == nil && damaged == nil && id < math.MaxInt32-2*gap {
-			_, _, err = s.Txn(ctx, nil, []store.Op{store.Put(kv.Key, []byte(strconv.Itoa(id+gap)))})
+		if id, damaged := strconv.Atoi(string(kv.Value)); err == nil && damaged == nil && id < math.MaxInt32-2*idGap {
+			_, _, err = s.Txn(ctx, nil, []store.Op{store.Put(kv.Key, []byte(strconv.Itoa(id+idGap)))})
 		}
 	}
 	return err

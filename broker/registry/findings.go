@@ -21,7 +21,7 @@ func (s *Service) AddFindings(v *verdict.Verdict, _ func(topic string) bool) {
 		v.Notes.Add(kind, text, subjects, refusal, verdict.Wait())
 	case len(t.Partitions) > 1:
 		v.Notes.Add(kind, text, subjects, refusal+off)
-	case config.TopicSchemaRegistryOwner.Of(s.o.Values, t.Configs) != "": // a mirror is meant to be read-only
+	case t.Mirrored() || config.TopicSchemaRegistryOwner.Of(s.o.Values, t.Configs) != "": // a mirror is meant to be read-only
 		v.Notes.Add(kind, text, subjects, refusal)
 	default:
 		v.Notes.Add(kind, text, subjects, "The topic is not marked as its own."+off+" Otherwise make sure that nothing else writes to it.",

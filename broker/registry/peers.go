@@ -13,7 +13,7 @@ import (
 	"blumfeld/internal/private"
 )
 
-// answer is the result of both operations. Its data are the batches of the page, or the body of the response.
+// answer is the result of all operations. Its data are the batches of the page, or the body of the response.
 type answer struct {
 	Page   journal.Page
 	Status int
@@ -21,7 +21,7 @@ type answer struct {
 
 // Operations returns the handlers for the calls of other brokers.
 func (s *Service) Operations() map[private.Op]private.Handler {
-	return map[private.Op]private.Handler{private.ReadSchemas: s.serveRead, private.WriteSchemas: s.serveWrite}
+	return map[private.Op]private.Handler{private.ReadSchemas: s.serveRead, private.WriteSchemas: s.serveWrite, private.ImportSchemas: s.serveImport}
 }
 
 func (s *Service) serveRead(ctx context.Context, c private.Call, _ private.Rights) (any, []byte, error) {

@@ -19,6 +19,10 @@ func notWritable(v config.Values, image *metadata.Image) string {
 		return "The schema registry is read-only until all nodes of the cluster are updated."
 	}
 	t, ok := image.Topic(metadata.SchemasTopic)
+	if ok && t.Partitions[0].Copy.ReadOnly() {
+		return "The schema registry is read-only, because a mirror copies its schemas. Register at the source, or take the schemas over with: " +
+			"blumfeld mirror promote " + t.Partitions[0].Copy.Mirror + " " + t.Name
+	}
 	if ok && config.TopicSchemaRegistryOwner.Of(v, t.Configs) != image.ClusterID() {
 		return "The schema registry is read-only, because the topic _schemas belongs to another registry or a mirror. " +
 			"When nothing else writes to it, hand it over with: blumfeld schema adopt"

@@ -73,16 +73,24 @@ func (s *State) Register(subject string, r Request, floor Floor) (Entry, Change,
 	if old, err := s.Version(subject, e.Version, Live); err == nil {
 		return old, Change{}, nil // an import is repeated
 	}
-	if size := len(e.record().Value); size > MaxRecord {
-		return Entry{}, Change{}, Errorf(SchemaTooLarge, "The schema needs %d bytes, and the limit is %d: move parts of it into references", size, MaxRecord)
+	change, err := s.store(e)
+	if err != nil {
+		return Entry{}, Change{}, err
 	}
-	context := ContextOf(subject)
+	return e, change, nil
+}
+
+func (s *State) store(e Entry) (Change, error) {
+	if size := len(e.record().Value); size > MaxRecord {
+		return Change{}, Errorf(SchemaTooLarge, "The schema needs %d bytes, and the limit is %d: move parts of it into references", size, MaxRecord)
+	}
+	context := ContextOf(e.Subject)
 	change := Change{Context: context, HighestID: e.ID}
 	if context != DefaultContext && !s.context(context).declared {
 		change.Records = []Record{key{kind: contextKey, subject: context}.record(map[string]string{"tenant": "default", "context": context})}
 	}
 	change.Records = append(change.Records, s.recordsOf(e)...)
-	return e, change, nil
+	return change, nil
 }
 
 // recordsOf returns the records that store a version. Compaction keeps only the last record of each version. So if the version exists, and its

@@ -42,6 +42,13 @@ type Term struct {
 	Topic  [16]byte
 	Leader int32
 	Epoch  int32
+	Copied int64 `json:",omitempty"` // changes when a mirror copies the topic anew
+}
+
+// continues reports whether the leader's log is still that of an earlier term. A mirror replaces a log under the same topic id, with batches
+// whose leader epochs are another cluster's. A mirror that has come and gone has used at least three epochs.
+func (t Term) continues(earlier Term) bool {
+	return t.Topic == earlier.Topic && t.Copied == earlier.Copied && earlier.Epoch <= t.Epoch && t.Epoch-earlier.Epoch < 3
 }
 
 // Exists reports whether there is a topic.
@@ -63,7 +70,12 @@ func termIn(image *metadata.Image) Term {
 	if !ok {
 		return Term{}
 	}
-	return Term{t.ID, t.Partitions[0].Leader, t.Partitions[0].LeaderEpoch}
+	p := &t.Partitions[0]
+	term := Term{Topic: t.ID, Leader: p.Leader, Epoch: p.LeaderEpoch}
+	if p.Copy != nil {
+		term.Copied = p.Copy.FreshAt
+	}
+	return term
 }
 
 // Term returns a term that is not older than the call. So its leader has every record that was committed before.

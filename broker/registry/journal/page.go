@@ -21,7 +21,7 @@ type Request struct {
 
 // Page has the next committed records.
 type Page struct {
-	// Anew is true if the page begins at the start of the topic, and the reader must forget its earlier records: the topic was deleted, an
+	// Anew is true if the page begins at the start of the topic, and the reader must forget its earlier records: the topic was replaced, an
 	// unclean election has removed records, or compaction has removed tombstones that the reader has not seen.
 	Anew    bool
 	Next    Position
@@ -68,7 +68,7 @@ func (j *Journal) Serve(ctx context.Context, r Request) (Page, error) {
 		}
 		j.settled.Store(&r.Term)
 	}
-	if r.From.Term.Topic == r.Term.Topic {
+	if r.Term.continues(r.From.Term) {
 		if page, err := read(p, r.Term, r.From); err != errAnew {
 			return page, err
 		}
