@@ -39,16 +39,10 @@ func New(o Options) *Journal { return &Journal{o: o} }
 
 // Term is a leader of the topic. The zero value means that there is no topic.
 type Term struct {
-	Topic  [16]byte
-	Leader int32
-	Epoch  int32
-	Copied int64 `json:",omitempty"` // changes when a mirror copies the topic anew
-}
-
-// continues reports whether the leader's log is still that of an earlier term. A mirror replaces a log under the same topic id, with batches
-// whose leader epochs are another cluster's. A mirror that has come and gone has used at least three epochs.
-func (t Term) continues(earlier Term) bool {
-	return t.Topic == earlier.Topic && t.Copied == earlier.Copied && earlier.Epoch <= t.Epoch && t.Epoch-earlier.Epoch < 3
+	Topic   [16]byte
+	Leader  int32
+	Epoch   int32
+	History int64 `json:",omitempty"` // changes when a mirror replaces the log under the same topic id
 }
 
 // Exists reports whether there is a topic.
@@ -71,11 +65,7 @@ func termIn(image *metadata.Image) Term {
 		return Term{}
 	}
 	p := &t.Partitions[0]
-	term := Term{Topic: t.ID, Leader: p.Leader, Epoch: p.LeaderEpoch}
-	if p.Copy != nil {
-		term.Copied = p.Copy.FreshAt
-	}
-	return term
+	return Term{t.ID, p.Leader, p.LeaderEpoch, p.History}
 }
 
 // Term returns a term that is not older than the call. So its leader has every record that was committed before.

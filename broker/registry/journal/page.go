@@ -68,7 +68,7 @@ func (j *Journal) Serve(ctx context.Context, r Request) (Page, error) {
 		}
 		j.settled.Store(&r.Term)
 	}
-	if r.Term.continues(r.From.Term) {
+	if r.From.Term.Topic == r.Term.Topic && r.From.Term.History == r.Term.History {
 		if page, err := read(p, r.Term, r.From); err != errAnew {
 			return page, err
 		}
