@@ -22,6 +22,7 @@ import (
 //	set epoch=32766                   changes the epoch: a shortcut to a high epoch
 //	crash                             a new coordinator continues with the stored record
 //	ids none                          the broker has no producer ids; "ids some" ends this
+//	mirror                            the producer ids so far become ambiguous
 //	requests                          sends many requests, each to a copy of the machine
 //
 // "Empty (1,5) last=4" means: state Empty, producer id 1, epoch 5, and epoch 4 before the last bump. "to be Ongoing"
@@ -38,19 +39,20 @@ func TestScripts(t *testing.T) {
 
 // scriptRun runs the commands of one script on one machine, with a fake clock. Producer ids are 1, 2, 3 and so on.
 type scriptRun struct {
-	out     io.Writer
-	cfg     Config
-	level   int16 // level of the feature transaction.version
-	lastID  int64 // the last producer id that was given out
-	noIDs   bool  // producerID fails
-	m       *machine
-	now     int64
-	stored  *metadata // the record in the store; nil: none
-	writing *persist  // the change that is being stored
+	out      io.Writer
+	cfg      Config
+	level    int16 // level of the feature transaction.version
+	lastID   int64 // the last producer id that was given out
+	mirrored int64 // lastID at the command "mirror"
+	noIDs    bool  // producerID fails
+	m        *machine
+	now      int64
+	stored   *metadata // the record in the store; nil: none
+	writing  *persist  // the change that is being stored
 }
 
 func (p *scriptRun) config() *Config           { return &p.cfg }
-func (p *scriptRun) ambiguous(int64) bool      { return false }
+func (p *scriptRun) ambiguous(id int64) bool   { return id <= p.mirrored }
 func (p *scriptRun) transactionVersion() int16 { return p.level }
 func (p *scriptRun) producerID() (int64, bool) {
 	if p.noIDs {
@@ -75,7 +77,11 @@ func (p *scriptRun) producer(c *script.Command) (int64, int16) {
 
 func (p *scriptRun) run(c *script.Command) {
 	switch c.Name {
+	case "mirror":
+		p.mirrored = p.lastID
+		return
 	case "new":
+		p.mirrored = 0
 		p.cfg, p.level, p.lastID, p.noIDs, p.now = DefaultConfig(), int16(c.Number("version", 2)), 0, false, 1_000_000
 		id, _ := p.producerID()
 		p.m, p.stored, p.writing = newMachine("id", p, id), nil, nil
