@@ -20,7 +20,7 @@ type Mirrors interface {
 
 // Copy is the state of a partition in a mirror.
 type Copy struct {
-	Began    int64 // identifies a copy that is not promoted; 0: there is none
+	Began    int64 // in Unix milliseconds; it identifies a copy that is not promoted. 0: there is none
 	Promoted time.Time
 }
 
@@ -32,7 +32,10 @@ type CopyRequest struct {
 	Final bool
 }
 
-const finalFor = 30 * time.Second
+const (
+	finalFor = 30 * time.Second
+	byMirror = -1 // the claim of a copied offset
+)
 
 // CopiedOffset is an offset for the copy with this Copy.Began.
 type CopiedOffset struct {
@@ -82,6 +85,8 @@ func (r *CopyRequest) handle(s *core, w *waiter[CopyResponse]) {
 	for i, o := range r.Offsets {
 		tp := TopicPartition{o.Topic, o.Partition}
 		old, has := stored.committed.at(blockOf(o.Topic, o.Partition))
+		// A commit after the promotion has no claim, and restored metadata can have forgotten the promotion.
+		own := stored.claims[tp] >= o.Began || stored.claims[tp] == 0 && old.timeMs > o.Began
 		current := o.Began != 0 && s.mirrored() && s.opts.Mirrors.Copy(o.Topic, o.Partition).Began == o.Began
 		if current && r.Final {
 			s.noteFinal(o)
@@ -89,7 +94,7 @@ func (r *CopyRequest) handle(s *core, w *waiter[CopyResponse]) {
 		switch final := s.finals[tp]; {
 		case !current:
 			outcomes[i] = NotNow
-		case stored.claims[tp] == o.Began, shares, g != nil && g.kind.hasMembers() && g.kind.subscribed(o.Topic):
+		case own, shares, g != nil && g.kind.hasMembers() && g.kind.subscribed(o.Topic):
 			outcomes[i] = ReadHere
 		case inFlight[tp]:
 			outcomes[i] = NotNow
@@ -98,7 +103,7 @@ func (r *CopyRequest) handle(s *core, w *waiter[CopyResponse]) {
 		case !r.Final && final.began == o.Began && s.now.Before(final.until):
 			outcomes[i] = NotNow
 		default:
-			outcomes[i], records = Copied, append(records, OffsetRecord{Group: r.Group, OffsetToCommit: o.OffsetToCommit, TimeMs: s.now.UnixMilli()})
+			outcomes[i], records = Copied, append(records, OffsetRecord{Group: r.Group, OffsetToCommit: o.OffsetToCommit, TimeMs: s.now.UnixMilli(), Claim: byMirror})
 		}
 	}
 	s.gather(p, w.with(CopyResponse{Outcomes: outcomes}), records)

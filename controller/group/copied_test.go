@@ -80,6 +80,11 @@ func TestCopiesLeaveOwnOffsetsAlone(t *testing.T) {
 	m.expect(copyRequest("t", 6, 2), Copied, 6)
 	m.become(Copy{Promoted: m.clock.now()})
 	m.expect(copyRequest("t", 5, 2), NotNow, 6)
+	commit(t, m.Coordinator, "g", "", -1, newOffset("t", 0, 20))
+	m.become(Copy{Began: 2}) // a restore
+	m.expect(copyRequest("t", 6, 2), ReadHere, 20)
+	m.become(Copy{Began: m.clock.now().UnixMilli()}) // the way back
+	m.expect(copyRequest("t", 6, m.clock.now().UnixMilli()), Copied, 6)
 }
 
 func TestCopyDoesNotOvertakeACommit(t *testing.T) {

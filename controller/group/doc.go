@@ -137,6 +137,8 @@
 // tombstones for the topic's offsets. If the broker stops before the Coordinator has appended them, the Coordinator appends them
 // after the next load of the partition.
 //
+// copied.go has the rules for offsets that a mirror copies from another cluster.
+//
 // # Groups in the log
 //
 // Kafka stores classic groups in __consumer_offsets, and monitoring tools such as Burrow read them there. So if the OffsetLog is a [GroupLog], the
