@@ -28,6 +28,9 @@ type broker struct {
 	ready     time.Duration // time from the start to the first response
 	nodes     []*broker     // the brokers of a cluster (clusters.go); nil for a single broker
 
+	site       *mirrorSite // nil before the first row about mirrors
+	companions []*broker   // processes that are discarded with it
+
 	start func(context.Context) error // sets `pid`, `began` and `ready`
 	stop  func(context.Context) error
 	kill  func(context.Context) error // ends the process with SIGKILL; nil for the bare loop

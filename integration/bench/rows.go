@@ -72,7 +72,7 @@ func rows() []row {
 		[]row{memoryRow("produce", "the produce rows")},
 		fetchRows(), latencyRows(), clientRows(), codecRows(), flushRows(), toolRows(), connectionRows(), groupRows(), consumerRows(), shareRows(), transactionRows(), topicRows(), []row{commandRow(), searchRow()},
 		[]row{memoryRow("memory", "all rows")},
-		secureRows(), []row{connectionMemoryRow()}, doctorRows(), resetRows(), tierRows(), joinRows(), registryRows(), clusterRows(), []row{distantRow()},
+		secureRows(), []row{connectionMemoryRow()}, doctorRows(), resetRows(), tierRows(), joinRows(), registryRows(), mirrorRows(), clusterRows(), []row{distantRow()},
 	)
 }
 

@@ -88,6 +88,8 @@ func discard(brokers ...*broker) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	for _, b := range brokers {
+		discard(b.companions...)
+		b.site, b.companions = nil, nil
 		if b.kill != nil {
 			_ = b.kill(ctx)
 		} else if b.pid != 0 {

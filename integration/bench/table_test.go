@@ -33,7 +33,7 @@ func TestChoose(t *testing.T) {
 	for _, c := range []struct {
 		list string
 		want int
-	}{{"", len(all)}, {"memory", 1}, {"memory, start-up", 3}, {"consumer-perf-test", 1}, {"lz4,acks=0", 4}, {"acks=0,acks=0", 1}, {"100 B records, 16 KiB batches", 1}} {
+	}{{"", len(all)}, {"memory", 1}, {"memory, start-up", 3}, {"consumer-perf-test", 1}, {"lz4,acks=0", 5}, {"acks=0,acks=0", 1}, {"100 B records, 16 KiB batches", 1}} {
 		got, err := choose(all, c.list)
 		if err != nil || len(got) != c.want {
 			t.Errorf("%q selects %d rows, want %d; error: %v", c.list, len(got), c.want, err)

@@ -1,0 +1,273 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"blumfeld/integration/process"
+)
+
+const promotedPartitions = 100
+
+// mirrorRows come last on their brokers, because their sources and MirrorMaker keep running.
+func mirrorRows() []row {
+	p := defaultLoad.with(func(p *produceLoad) { p.partitions, p.batch, p.payload, p.lz4 = 12, 128<<10, prose, true })
+	return []row{
+		{set: "mirror", name: "copy a backlog from Apache Kafka, lz4: a mirror, or MirrorMaker 2 and its destination", run: p.copyBacklog, fills: true},
+		{set: "mirror", name: "promote a caught-up mirror of " + count(promotedPartitions, "partition"), run: promoteMirror, noWarmUp: true},
+	}
+}
+
+// mirrorSite is an Apache Kafka from which one broker gets a copy.
+type mirrorSite struct {
+	source *broker
+	maker  *broker // MirrorMaker, if the destination is Apache Kafka
+	topic  string  // of copyBacklog
+	end    int64   // of each of its partitions
+}
+
+func (b *broker) mirrorSite(ctx context.Context, l load) (*mirrorSite, error) {
+	if b.site != nil {
+		return b.site, nil
+	}
+	port, err := process.FreePort()
+	if err != nil {
+		return nil, err
+	}
+	n := kafkaNode{launcher: l.kafka, state: b.dir + "-source", port: port,
+		properties: []string{deletionDelay, "log.retention.check.interval.ms=500", "log.initial.task.delay.ms=500"}}
+	if _, err := n.command(ctx, "install"); err != nil {
+		return nil, err
+	}
+	b.site = &mirrorSite{source: n.broker()}
+	b.companions = append(b.companions, b.site.source)
+	return b.site, b.site.source.start(ctx)
+}
+
+func (b *broker) mirror(ctx context.Context, args ...string) error {
+	if out, err := exec.CommandContext(ctx, b.binary, append(append([]string{"mirror"}, args...), "-b", b.addr)...).CombinedOutput(); err != nil {
+		return fmt.Errorf("mirror %s: %w\n%s", args[0], err, out)
+	}
+	return nil
+}
+
+// makerProperties tune MirrorMaker for throughput, and let it copy nothing but records. Its session outlasts a pause.
+const makerProperties = `clusters=a,b
+a.bootstrap.servers=%s
+b.bootstrap.servers=%s
+a->b.enabled=true
+a->b.topics=%s
+tasks.max=%d
+replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy
+emit.heartbeats.enabled=false
+emit.checkpoints.enabled=false
+emit.offset-syncs.enabled=false
+sync.topic.acls.enabled=false
+replication.factor=1
+checkpoints.topic.replication.factor=1
+heartbeats.topic.replication.factor=1
+offset.storage.replication.factor=1
+status.storage.replication.factor=1
+config.storage.replication.factor=1
+b.plugin.discovery=service_load
+b.session.timeout.ms=60000
+a.consumer.max.poll.records=2000
+a.consumer.receive.buffer.bytes=-1
+b.producer.compression.type=lz4
+b.producer.batch.size=262144
+b.producer.linger.ms=10
+b.producer.send.buffer.bytes=-1
+`
+
+// startMaker writes MirrorMaker's errors to standard error.
+func (s *mirrorSite) startMaker(l load, b *broker) error {
+	file := filepath.Join(s.source.dir, "mirror-maker.properties")
+	if err := os.WriteFile(file, fmt.Appendf(nil, makerProperties, s.source.addr, b.addr, s.topic, runtime.NumCPU()), 0o600); err != nil {
+		return err
+	}
+	cmd := exec.Command(l.kafka, "tool", "connect-mirror-maker", file, "--clusters", "b")
+	cmd.Env = append(cmd.Environ(), "KAFKA_HEAP_OPTS=-Xms2G -Xmx2G", "KAFKA_OPTS=-Dlevel=ERROR "+os.Getenv("KAFKA_OPTS"))
+	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	s.maker = &broker{pid: cmd.Process.Pid, kill: func(context.Context) error { return errors.Join(cmd.Process.Kill(), cmd.Wait()) }}
+	b.companions = append([]*broker{s.maker}, b.companions...)
+	return nil
+}
+
+// begin returns when the first records have arrived.
+func (s *mirrorSite) begin(ctx context.Context, l load, b *broker, p produceLoad) (err error) {
+	if s.topic, err = newTopic(ctx, s.source.addr, int32(p.partitions)); err != nil {
+		return err
+	}
+	if s.end, err = p.fillEvenly(ctx, s.source.addr, s.topic, 0); err != nil {
+		return err
+	}
+	if b.binary == "" {
+		err = s.startMaker(l, b)
+	} else {
+		err = b.mirror(ctx, "create", s.topic, s.topic, "--from", s.source.addr, "--follow-start", s.topic)
+	}
+	if err != nil {
+		return err
+	}
+	return p.awaitEnds(ctx, b.addr, s.topic, s.end)
+}
+
+// copyBacklog pauses the copy while the source gets records. So the producer takes no CPU from it, and MirrorMaker stays warm.
+func (p produceLoad) copyBacklog(ctx context.Context, l load, b *broker) ([]measured, error) {
+	s, err := b.mirrorSite(ctx, l)
+	if err == nil && s.topic == "" {
+		err = s.begin(ctx, l, b, p)
+	}
+	if err != nil {
+		return nil, err
+	}
+	payers, steer := b, func(command string, _ syscall.Signal) error { return b.mirror(ctx, command, s.topic) }
+	if s.maker != nil {
+		payers, steer = &broker{nodes: []*broker{b, s.maker}}, func(_ string, signal syscall.Signal) error { return syscall.Kill(s.maker.pid, signal) }
+	}
+	if err := steer("pause", syscall.SIGSTOP); err != nil {
+		return nil, err
+	}
+	added, err := p.fillEvenly(ctx, s.source.addr, s.topic, l.bytes)
+	if err != nil {
+		return nil, err
+	}
+	s.end += added
+	c, err := payers.costOf(func() error {
+		if err := steer("resume", syscall.SIGCONT); err != nil {
+			return err
+		}
+		return p.awaitEnds(ctx, b.addr, s.topic, s.end)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return c.ofBytes(int(added) * p.partitions * p.record), errors.Join(p.checkCopy(ctx, b.addr, s.topic, s.end-added, s.end), s.empty(ctx))
+}
+
+// empty frees the source's disk.
+func (s *mirrorSite) empty(ctx context.Context) error {
+	return s.atEnds(ctx, s.topic, func(a *kadm.Client, ends kadm.Offsets) error {
+		_, err := a.DeleteRecords(ctx, ends)
+		return err
+	})
+}
+
+func (s *mirrorSite) atEnds(ctx context.Context, topic string, do func(*kadm.Client, kadm.Offsets) error) error {
+	a, err := kadm.NewOptClient(process.ClientOptions(s.source.addr)...)
+	if err != nil {
+		return err
+	}
+	defer a.Close()
+	ends, err := a.ListEndOffsets(ctx, topic)
+	if err == nil {
+		err = do(a, ends.Offsets())
+	}
+	return err
+}
+
+// fillEvenly produces about n bytes of values, and returns the number of records that each partition has got.
+func (p produceLoad) fillEvenly(ctx context.Context, addr, topic string, n int) (int64, error) {
+	rounds := max(1, n/(pumps*p.partitions*p.records()*p.record))
+	_, err := p.pump(ctx, addr, topic, rounds*p.partitions)
+	return int64(rounds * pumps * p.records()), err
+}
+
+// awaitEnds asks less often as time passes, so that the answers cost the slower side no more than the faster.
+func (p produceLoad) awaitEnds(ctx context.Context, addr, topic string, end int64) error {
+	a, err := kadm.NewOptClient(process.ClientOptions(addr)...)
+	if err != nil {
+		return err
+	}
+	defer a.Close()
+	for began := time.Now(); ; {
+		ends, err := a.ListEndOffsets(ctx, topic)
+		done := 0
+		for _, at := range ends[topic] {
+			if at.Offset > end {
+				return fmt.Errorf("partition %d of the copy ends at %d, but the source at %d", at.Partition, at.Offset, end)
+			} else if at.Offset == end {
+				done++
+			}
+		}
+		if done == p.partitions {
+			return nil
+		}
+		if ended := sleep(ctx, max(10*time.Millisecond, time.Since(began)/30)); ended != nil {
+			return errors.Join(ended, err)
+		}
+	}
+}
+
+// checkCopy compares each value, and its codec.
+func (p produceLoad) checkCopy(ctx context.Context, addr, topic string, from, to int64) error {
+	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().At(from)), kgo.FetchMaxWait(50*time.Millisecond))
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	values := p.payload.values(p.records(), p.record)
+	for left := int(to-from) * p.partitions; left > 0; {
+		fetches := cl.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return err
+		}
+		for r := range fetches.RecordsAll() {
+			if left--; !bytes.Equal(r.Value, values[int(r.Offset)%len(values)]) || p.lz4 != (r.Attrs.CompressionType() == lz4Codec) {
+				return fmt.Errorf("offset %d of partition %d differs from the source", r.Offset, r.Partition)
+			}
+		}
+	}
+	return nil
+}
+
+// promoteMirror has a group with offsets in all partitions. Afterwards each partition must take a write at once.
+func promoteMirror(ctx context.Context, l load, b *broker) ([]measured, error) {
+	if b.binary == "" {
+		return nil, errUnsupported
+	}
+	p := defaultLoad.with(func(p *produceLoad) { p.partitions = promotedPartitions })
+	s, err := b.mirrorSite(ctx, l)
+	if err != nil {
+		return nil, err
+	}
+	topic, err := newTopic(ctx, s.source.addr, promotedPartitions)
+	if err != nil {
+		return nil, err
+	}
+	end, err := p.fillEvenly(ctx, s.source.addr, topic, 0)
+	if err == nil {
+		err = s.atEnds(ctx, topic, func(a *kadm.Client, ends kadm.Offsets) error { return a.CommitAllOffsets(ctx, topic, ends) })
+	}
+	if err == nil {
+		err = b.mirror(ctx, "create", topic, topic, "--from", s.source.addr)
+	}
+	if err == nil {
+		err = p.awaitEnds(ctx, b.addr, topic, end)
+	}
+	if err != nil {
+		return nil, err
+	}
+	c, err := b.costOf(func() error { return b.mirror(ctx, "promote", topic) })
+	if err == nil {
+		_, err = p.fillEvenly(ctx, b.addr, topic, 0)
+	}
+	if err == nil {
+		err = errors.Join(p.checkCopy(ctx, b.addr, topic, 0, 2*end), b.mirror(ctx, "delete", topic, "--yes"), deleteTopic(ctx, b.addr, topic))
+	}
+	return []measured{{figure{"ms from the start of the process to its end", lowerIsBetter}, ms(c.period)}}, err
+}
