@@ -291,8 +291,9 @@ var allowedInTests = map[string][]string{
 
 	"broker/internal/strays": {"logstore/vfs"},
 
-	"internal/bucket/s3": {"integration/memnet"},
-	"compat/tier":        {"compat/broker", "integration/namespace", "integration/process", "integration/rawclient", "internal/bucket/s3", "protocol/batch"},
+	"internal/bucket/s3":     {"integration/memnet"},
+	"internal/mirror/source": {"integration/memnet"},
+	"compat/tier":            {"compat/broker", "integration/namespace", "integration/process", "integration/rawclient", "internal/bucket/s3", "protocol/batch"},
 
 	"broker/balance": {"controller/liveness", "controller/store"},
 	"broker/join":    {"controller/store", "integration/memnet"},

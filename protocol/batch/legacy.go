@@ -70,6 +70,9 @@ func nextMessage(p []byte) (m message, rest []byte, _ error) {
 			*field, p = p[:n], p[n:]
 		}
 	}
+	if len(p) > 0 {
+		return m, nil, errFields
+	}
 	return m, rest, nil
 }
 
@@ -126,6 +129,7 @@ func (m message) unwrap(codec Codec) (all []byte, _ error) {
 	}
 	src := expand(codec, payload)
 	defer src.release()
+	limitBlocks(src, maxWrapped)
 	for {
 		switch piece, err := src.next(); {
 		case err == io.EOF:

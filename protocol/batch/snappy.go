@@ -27,17 +27,25 @@ type snappySource struct {
 	in     []byte
 	framed bool
 	buf    []byte
+	most   uint64 // bytes of a block after decompression
 }
 
 var snappySources = sync.Pool{New: func() any { return new(snappySource) }}
 
 func newSnappySource(payload []byte) *snappySource {
 	s := snappySources.Get().(*snappySource)
-	s.in, s.framed = payload, false
+	s.in, s.framed, s.most = payload, false, maxExpanded
 	if len(payload) >= len(xerialHeader) && strings.HasPrefix(string(payload[:len(xerialHeader)]), xerialMagic) {
 		s.in, s.framed = payload[len(xerialHeader):], true
 	}
 	return s
+}
+
+// limitBlocks is for input that max.message.bytes has not limited. Only snappy has blocks of any size.
+func limitBlocks(src source, most uint64) {
+	if s, ok := src.(*snappySource); ok {
+		s.most = most
+	}
 }
 
 func (s *snappySource) next() ([]byte, error) {
@@ -63,6 +71,9 @@ func (s *snappySource) next() ([]byte, error) {
 	size, w := binary.Uvarint(block)
 	if w <= 0 || w > binary.MaxVarintLen32 || size > min(maxExpanded, uint64(len(block))*64/3) {
 		return nil, errSnappy
+	}
+	if size > s.most {
+		return nil, errExpanded
 	}
 	s.buf = sized(s.buf, int(size))
 	// The fast decoder of klauspost/compress would accept a copy with offset 0, an extension of S2 that consumers cannot read.

@@ -25,6 +25,7 @@ func (b Batch) ValidateStored() (expanded int64, _ error) {
 	}
 	s := newScanner(b)
 	defer s.close()
+	limitBlocks(s.src, maxCompressedRecord)
 	var f fields
 	for i := range count {
 		if err := s.check(&f); err != nil {

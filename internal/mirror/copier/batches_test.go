@@ -156,6 +156,10 @@ func TestDecompressionIsBounded(t *testing.T) {
 	if _, err := readBatches(oldWrapper(1, 3, 10, zeros), fromTen()); !strings.Contains(fmt.Sprint(err), "too large") {
 		t.Errorf("a huge wrapper gives %v", err)
 	}
+	announced := append(binary.AppendUvarint(nil, 80<<20), zeros[:4<<20]...)
+	if _, err := readBatches(oldMessage(1, 2, 10, 0, announced), fromTen()); !strings.Contains(fmt.Sprint(err), "too large") {
+		t.Errorf("a huge block of snappy gives %v", err)
+	}
 	w := batch.NewBuilder()
 	w.Codec = batch.Zstd
 	b := w.Add(batch.Record{Value: zeros[:maxExpanded/16]}).Build()

@@ -29,7 +29,7 @@ func (d Dialer) httpClient(settings *tls.Config, method, authorization string) *
 		return func(ctx context.Context, _, address string) (net.Conn, error) {
 			nc, err := d.dial(ctx, address, settings)
 			if err != nil {
-				return nil, &explained{Text(fmt.Sprintf("cannot connect to %s: %v", address, err)), err}
+				return nil, fmt.Errorf("cannot connect to %s: %w", address, unreachable{err})
 			}
 			return nc, nil
 		}
@@ -40,6 +40,11 @@ func (d Dialer) httpClient(settings *tls.Config, method, authorization string) *
 	}, method, authorization}}
 }
 
+type unreachable struct{ error }
+
+func (u unreachable) Error() string { return Text(u.error.Error()) }
+func (u unreachable) Unwrap() error { return u.error }
+
 func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Method != t.method {
 		return nil, fmt.Errorf("a mirror does not send %s to this server", r.Method)
@@ -49,7 +54,7 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		r.Header.Set("Authorization", t.authorization)
 	}
 	out, err := t.Transport.RoundTrip(r)
-	if _, known := errors.AsType[*explained](err); err != nil && !known && strings.Contains(err.Error(), `"`) {
+	if _, known := errors.AsType[unreachable](err); err != nil && !known && strings.Contains(err.Error(), `"`) {
 		return nil, errors.New("the answer is not HTTP") // net/http quotes it, and it can be that of any service, or our own request
 	} else if err != nil {
 		return nil, err
