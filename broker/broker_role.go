@@ -48,6 +48,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	n.addTier(deps, live)
 	n.addSteward(deps, live)
 	n.reportTier(deps)
+	n.addMirrors(deps, live)
 	mender := n.addMender(deps, live)
 	n.certificates.Apply(live.Apply(n.controller.Image())) // the pages must know which listeners ask for certificates
 	s = n.newServer(deps, func(s *server.Server) http.Handler {
@@ -71,7 +72,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 		return Started{}, err
 	}
 	n.parts.push(follow(n.controller, configure, n.whileRegistered(p.apply), brokers.Apply, n.whileRegistered(c.Apply), n.whileRegistered(n.keeper.Apply),
-		n.whileRegistered(n.steward.Apply), n.stopIfRemoved))
+		n.whileRegistered(n.steward.Apply), n.whileRegistered(n.copier.Apply), n.whileRegistered(n.mirrors.Apply), n.stopIfRemoved))
 	n.keepHouse(p.set)
 	n.parts.push(c.StopTxns)
 

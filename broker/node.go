@@ -16,6 +16,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/broker/door"
 	"blumfeld/broker/internal/faults"
+	"blumfeld/broker/internal/mirrors"
 	"blumfeld/broker/internal/reset"
 	"blumfeld/broker/internal/selfcheck"
 	"blumfeld/broker/internal/steward"
@@ -31,6 +32,7 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 	"blumfeld/internal/bucket"
+	"blumfeld/internal/mirror/copier"
 	"blumfeld/internal/tier/keeper"
 	"blumfeld/internal/tier/reader"
 	"blumfeld/logstore"
@@ -65,6 +67,8 @@ type node struct {
 	bucket       bucket.Store
 	keeper       *keeper.Keeper
 	steward      *steward.Steward // nil without a bucket
+	copier       *copier.Copier
+	mirrors      *mirrors.Manager
 	reader       *reader.Reader
 	controller   *controller.Controller
 	following    atomic.Pointer[controller.Controller] // `controller`, for goroutines that begin before it exists

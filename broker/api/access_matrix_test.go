@@ -126,6 +126,9 @@ func TestMatrixOfOperations(t *testing.T) {
 	describers, nodes := []acl.Operation{acl.Describe, acl.Alter}, []acl.Operation{acl.ClusterAction}
 	suffice := map[private.Op][]acl.Operation{ // on the cluster
 		private.ReadSchemas: nodes, private.WriteSchemas: nodes, private.CompareStray: nodes, private.CheckLog: nodes,
+		private.PlanMirror: {acl.Alter}, private.CreateMirror: {acl.Alter}, private.ChangeMirror: {acl.Alter},
+		private.ResyncMirror: {acl.Alter}, private.PromoteMirror: {acl.Alter}, private.DeleteMirror: {acl.Alter},
+		private.ListMirrors: describers, private.DescribeMirror: describers, private.MirrorProgress: nodes, private.ProbeMirror: nodes,
 		private.DescribeTier: describers,
 		private.ListStrays:   describers, private.ReportEvidence: describers, private.ReportHealth: describers, private.DeleteStrays: {acl.Alter},
 	}

@@ -5,10 +5,12 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"net/netip"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"blumfeld/broker/config"
 	"blumfeld/internal/private"
 	"blumfeld/security/acl"
 )
@@ -26,14 +28,44 @@ func operations() map[private.Op]operation {
 		private.ReadSchemas:    {0, 0, fromFollower},
 		private.CompareStray:   {0, 0, fromFollower},
 		private.CheckLog:       {0, 0, fromFollower},
-		private.ListStrays:     {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }},
-		private.DescribeTier:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }},
+		private.ListStrays:     {0, 0, describesCluster},
+		private.DescribeTier:   {0, 0, describesCluster},
 		private.DeleteStrays:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Alter, acl.Cluster()) }},
 		private.GroupHistory:   {0, 0, describesGroup},
 		private.WriteSchemas:   {0, 0, forVisitor},
 		private.ReportEvidence: {0, 0, describesSomething},
-		private.ReportHealth:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }},
+		private.ReportHealth:   {0, 0, describesCluster},
+		private.PlanMirror:     {0, 0, changesMirrors},
+		private.CreateMirror:   {0, 0, changesMirrors},
+		private.ChangeMirror:   {0, 0, changesMirrors},
+		private.ResyncMirror:   {0, 0, changesMirrors},
+		private.PromoteMirror:  {0, 0, changesMirrors},
+		private.DeleteMirror:   {0, 0, changesMirrors},
+		private.ListMirrors:    {0, 0, describesCluster},
+		private.DescribeMirror: {0, 0, describesCluster},
+		private.MirrorProgress: {0, 0, fromFollower},
+		private.ProbeMirror:    {0, 0, probesSource},
 	}
+}
+
+func describesCluster(_ *Deps, r *Request) error { return r.Check(acl.Describe, acl.Cluster()) }
+
+// changesMirrors is the rule for calls that let brokers dial out. A visitor of the console is never local: it can come through a proxy.
+func changesMirrors(d *Deps, r *Request) error {
+	ip, _ := netip.ParseAddr(r.ClientHost)
+	if local := ip.IsLoopback() && !r.Page && r.proxy == nil; d.Policy == nil && !local && len(config.MirrorAllowedHosts.Of(d.Config)) == 0 {
+		return fmt.Errorf("without an authorizer, mirrors need a client that connects to localhost, or the property blumfeld.mirror.allowed.hosts: %w",
+			kerr.ClusterAuthorizationFailed)
+	}
+	return r.Check(acl.Alter, acl.Cluster())
+}
+
+// probesSource is stricter than fromFollower, which any client passes in a cluster from properties without an authorizer.
+func probesSource(d *Deps, r *Request) error {
+	if err := fromFollower(d, r); err != nil || d.Policy != nil || r.Node {
+		return err
+	}
+	return changesMirrors(d, r)
 }
 
 // fromFollower is the rule for what another broker asks in its own name.

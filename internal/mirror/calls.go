@@ -16,12 +16,11 @@ type Create struct {
 
 // Change alters what is set. The data of the call is the new login if NewLogin is true; no data then means none.
 type Change struct {
-	Name     string          `json:"name"`
-	Paused   *bool           `json:"paused,omitempty"`
-	Rate     *int64          `json:"rate,omitempty"`
-	From     []string        `json:"from,omitempty"` // needs NewLogin if the mirror has a login
-	NewLogin bool            `json:"new_login,omitempty"`
-	Access   *AccessSettings `json:"access,omitempty"`
+	Name     string   `json:"name"`
+	Paused   *bool    `json:"paused,omitempty"`
+	Rate     *int64   `json:"rate,omitempty"`
+	From     []string `json:"from,omitempty"` // needs NewLogin if the mirror has a login
+	NewLogin bool     `json:"new_login,omitempty"`
 }
 
 // Resync copies the stopped partitions anew, or else all partitions of the named topics.

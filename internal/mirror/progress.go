@@ -14,6 +14,7 @@ const (
 	Recreated Stop = "recreated" // the source has another topic of this name
 	Purged    Stop = "purged"    // compaction at the source may have removed tombstones or markers that the copy lacks
 	Deleted   Stop = "deleted"   // the source has deleted records that the copy lacks
+	Replacing Stop = "replacing" // a resync has emptied the topic, which makes way for one with the source's id
 )
 
 // Progress is what the leader of a partition knows about its copy.

@@ -20,6 +20,7 @@ type Spec struct {
 	Since       int64    `json:"since_ms,omitempty"`     // a copy begins at this Unix time; 0: at the source's log start
 	Rate        int64    `json:"rate,omitempty"`         // bytes per second for the whole cluster; 0: no limit
 	Paused      bool     `json:"paused"`
+	Closed      bool     `json:"closed,omitempty"`   // all topics were promoted, so it takes no new ones
 	Restored    bool     `json:"restored,omitempty"` // it was paused because the metadata went back, perhaps to before a promotion
 
 	Configs           map[string]string `json:"configs,omitempty"`            // for each new topic, instead of the source's values

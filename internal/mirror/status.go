@@ -67,6 +67,8 @@ func (s Stop) Explain() string {
 		return "the source has another topic of this name now"
 	case Purged:
 		return "compaction at the source may have removed tombstones or markers that the copy lacks"
+	case Replacing:
+		return "a resync waits for all replicas and for the source"
 	case Deleted:
 		return "the source has deleted records before they were copied"
 	}

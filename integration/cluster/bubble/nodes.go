@@ -68,6 +68,7 @@ type nodes struct {
 type machines struct {
 	test    *testing.T
 	net     *memnet.Network
+	subnet  int
 	client  *memnet.Host
 	quorum  *quorum
 	node    []*node
@@ -130,34 +131,46 @@ func newNodesWithControllers(t *testing.T, properties ...string) *nodes {
 }
 
 func nodesWith(t *testing.T, voters []int, properties []string) *nodes {
-	m := &machines{test: t, net: memnet.New(), quorum: newQuorum(voters)}
+	return nodesIn(t, memnet.New(), 0, voters, properties)
+}
+
+// ip is like the function, in the subnet of this cluster. All clusters share the machine of the test.
+func (m *machines) ip(i int) string {
+	if i == cluster.Test {
+		return ip(i)
+	}
+	return fmt.Sprintf("10.0.%d.%d", m.subnet, i+1)
+}
+
+func nodesIn(t *testing.T, network *memnet.Network, subnet int, voters []int, properties []string) *nodes {
+	m := &machines{test: t, net: network, subnet: subnet, quorum: newQuorum(voters)}
 	m.net.SetLatency(latency)
-	m.client = m.net.Host(ip(cluster.Test))
+	m.client = m.net.Host(m.ip(cluster.Test))
 	var list []string
 	for _, v := range voters {
-		list = append(list, fmt.Sprintf("%d@%s:9093", v+1, ip(v)))
+		list = append(list, fmt.Sprintf("%d@%s:9093", v+1, m.ip(v)))
 	}
 	for i := range slices.Max(voters) + 1 {
 		n := &node{voter: slices.Contains(voters, i), disk: vfs.NewMem(nil)}
 		var roles, listeners []string
 		if i < 3 {
-			roles, listeners = append(roles, "broker"), append(listeners, "PLAINTEXT://"+ip(i)+":9092")
+			roles, listeners = append(roles, "broker"), append(listeners, "PLAINTEXT://"+m.ip(i)+":9092")
 		}
 		if n.voter {
-			roles, listeners = append(roles, "controller"), append(listeners, "CONTROLLER://"+ip(i)+":9093")
+			roles, listeners = append(roles, "controller"), append(listeners, "CONTROLLER://"+m.ip(i)+":9093")
 		}
 		n.properties = append([]string{
 			fmt.Sprint("node.id=", i+1), "log.dirs=" + dataDir, "process.roles=" + strings.Join(roles, ","),
 			"listeners=" + strings.Join(listeners, ","), "controller.quorum.voters=" + strings.Join(list, ","),
 		}, properties...)
 		m.node = append(m.node, n)
-		m.net.Host(ip(i)) // from now on the machine refuses connections
+		m.net.Host(m.ip(i)) // from now on the machine refuses connections
 	}
 	t.Cleanup(func() {
 		for i, n := range m.node {
 			if n.process != nil {
 				if t.Failed() {
-					t.Logf("log of node %d:\n%s", i+1, n.log)
+					t.Logf("log of node %d at %s:\n%s", i+1, m.ip(i), n.log)
 				}
 				m.end(i, func(disk *vfs.Mem) *vfs.Mem { return disk })
 			}
@@ -179,7 +192,7 @@ func (m *machines) config(i int) broker.Config {
 	n, given := m.node[i], config.Properties{}
 	for _, p := range n.properties {
 		key, value, _ := strings.Cut(p, "=")
-		given[key] = strings.ReplaceAll(value, "://HOST:", "://"+ip(i)+":")
+		given[key] = strings.ReplaceAll(value, "://HOST:", "://"+m.ip(i)+":")
 	}
 	values, _, err := config.Parse(given)
 	if err != nil {
@@ -199,7 +212,7 @@ func (m *machines) config(i int) broker.Config {
 func (m *machines) launch(i int) {
 	m.test.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	p := &process{host: m.net.Host(ip(i)), member: m.quorum.newMember(i), log: new(logBuffer), cancel: cancel, ended: make(chan struct{})}
+	p := &process{host: m.net.Host(m.ip(i)), member: m.quorum.newMember(i), log: new(logBuffer), cancel: cancel, ended: make(chan struct{})}
 	c := m.config(i)
 	c.Network, c.Logger = p.host, slog.New(slog.NewTextHandler(p.log, nil))
 	if filter := m.node[i].filter; filter != nil {
@@ -319,12 +332,12 @@ func (m *machines) Resume(i int) {
 }
 
 func (m *machines) Cut(l cluster.Link) {
-	m.net.Cut(ip(l.From), ip(l.To))
+	m.net.Cut(m.ip(l.From), m.ip(l.To))
 	m.quorum.change(electionTimeout, func() { m.quorum.cut[l] = true })
 }
 
 func (m *machines) Heal(l cluster.Link) {
-	m.net.Heal(ip(l.From), ip(l.To))
+	m.net.Heal(m.ip(l.From), m.ip(l.To))
 	m.quorum.change(latency, func() { delete(m.quorum.cut, l) })
 }
 
@@ -334,7 +347,7 @@ func (m *machines) Addrs() (addrs []string) {
 		if i >= 3 && !m.joined {
 			port = ":9093"
 		}
-		addrs = append(addrs, ip(i)+port)
+		addrs = append(addrs, m.ip(i)+port)
 	}
 	return addrs
 }
