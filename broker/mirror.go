@@ -23,7 +23,7 @@ func (n *node) addMirrors(deps *api.Deps, live *settings.Live) {
 	n.mirrors = mirrors.New(mirrors.Options{
 		NodeID: deps.NodeID, Values: live.Current, Controller: n.controller, Store: n.store, Set: deps.Partitions, Connect: n.cluster.Peers().Broker,
 		Open: dialer.Open, Progress: n.copier.Progress, Logger: n.Logger,
-		Steps: []mirrors.Step{},
+		Steps: []mirrors.Step{n.mirrorGroups(deps)},
 	})
 	n.parts.push(n.mirrors.Stop)
 	maps.Copy(deps.Operations, n.mirrors.Operations())

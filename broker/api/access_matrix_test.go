@@ -128,7 +128,7 @@ func TestMatrixOfOperations(t *testing.T) {
 		private.ReadSchemas: nodes, private.WriteSchemas: nodes, private.CompareStray: nodes, private.CheckLog: nodes,
 		private.PlanMirror: {acl.Alter}, private.CreateMirror: {acl.Alter}, private.ChangeMirror: {acl.Alter},
 		private.ResyncMirror: {acl.Alter}, private.PromoteMirror: {acl.Alter}, private.DeleteMirror: {acl.Alter},
-		private.ListMirrors: describers, private.DescribeMirror: describers, private.MirrorProgress: nodes, private.ProbeMirror: nodes,
+		private.ListMirrors: describers, private.DescribeMirror: describers, private.MirrorProgress: nodes, private.MirrorOffsets: nodes, private.ProbeMirror: nodes,
 		private.DescribeTier: describers,
 		private.ListStrays:   describers, private.ReportEvidence: describers, private.ReportHealth: describers, private.DeleteStrays: {acl.Alter},
 	}

@@ -43,6 +43,7 @@ func operations() map[private.Op]operation {
 		private.DeleteMirror:   {0, 0, changesMirrors},
 		private.ListMirrors:    {0, 0, describesCluster},
 		private.DescribeMirror: {0, 0, describesCluster},
+		private.MirrorOffsets:  {0, 0, fromFollower},
 		private.MirrorProgress: {0, 0, fromFollower},
 		private.ProbeMirror:    {0, 0, probesSource},
 	}

@@ -1,0 +1,50 @@
+package broker
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/broker/api"
+	"blumfeld/broker/internal/mirrors"
+	"blumfeld/broker/internal/mirrors/groups"
+	"blumfeld/controller"
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/private"
+)
+
+// mirrorGroups returns the step that copies committed offsets, and serves its call.
+func (n *node) mirrorGroups(deps *api.Deps) mirrors.Step {
+	c := &groups.Coordinators{
+		NodeID: deps.NodeID, Local: deps.Groups, Image: n.controller.Image, PartitionOf: api.CoordinatorPartition, Topic: n.offsetsTopic,
+		Call: func(ctx context.Context, broker int32, call private.Call) ([]byte, error) {
+			p := n.cluster.Peers().Broker(broker) // on a shared connection, a call that waits would delay the others
+			defer p.Close()
+			return call.Do(func(in kmsg.Request) (kmsg.Response, error) {
+				out, err := p.Do(ctx, in, 0)
+				return out.Body, err
+			}, new(struct{}))
+		},
+	}
+	deps.Operations[private.MirrorOffsets] = c.Serve
+	return c.Step()
+}
+
+func (n *node) offsetsTopic(ctx context.Context) (*metadata.Topic, error) {
+	spec, _ := api.InternalTopic(n.Values, metadata.ConsumerOffsetsTopic)
+	for range 2 {
+		if t, ok := n.controller.Image().Topic(spec.Name); ok {
+			return t, nil
+		}
+		results, revision := n.controller.CreateTopics(ctx, []controller.NewTopic{spec}, false)
+		if err := results[0].Err; err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+			return nil, err
+		}
+		if _, err := n.controller.WaitRevision(ctx, revision); err != nil {
+			return nil, err
+		}
+	}
+	return nil, kerr.UnknownTopicOrPartition
+}
