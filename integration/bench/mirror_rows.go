@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"blumfeld/integration/process"
@@ -251,7 +252,13 @@ func promoteMirror(ctx context.Context, l load, b *broker) ([]measured, error) {
 	}
 	end, err := p.fillEvenly(ctx, s.source.addr, topic, 0)
 	if err == nil {
-		err = s.atEnds(ctx, topic, func(a *kadm.Client, ends kadm.Offsets) error { return a.CommitAllOffsets(ctx, topic, ends) })
+		err = s.atEnds(ctx, topic, func(a *kadm.Client, ends kadm.Offsets) error {
+			for { // the first commit waits for its coordinator
+				if err := a.CommitAllOffsets(ctx, topic, ends); !kerr.IsRetriable(err) || sleep(ctx, 100*time.Millisecond) != nil {
+					return err
+				}
+			}
+		})
 	}
 	if err == nil {
 		err = b.mirror(ctx, "create", topic, topic, "--from", s.source.addr)
