@@ -21,6 +21,7 @@ import (
 	"blumfeld/broker/settings"
 	"blumfeld/controller/store"
 	"blumfeld/internal/bucket"
+	"blumfeld/internal/mirror"
 	"blumfeld/logstore/vfs"
 )
 
@@ -83,6 +84,9 @@ type Config struct {
 	Faults, FaultsOnLoopback bool
 	// Chaos is the seed of the faults that the broker applies by itself and prints to TraceOut, or nil. It implies Faults.
 	Chaos *uint64
+	// Mirror is created at the start, with MirrorLogin, unless its topics have a mirror. It has no name, and can be nil.
+	Mirror      *mirror.Spec
+	MirrorLogin []byte
 }
 
 // The types of Config's functions; see package cluster.

@@ -49,6 +49,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	n.addSteward(deps, live)
 	n.reportTier(deps)
 	n.addMirrors(deps, live)
+	n.reportMirrors(deps)
 	mender := n.addMender(deps, live)
 	n.certificates.Apply(live.Apply(n.controller.Image())) // the pages must know which listeners ask for certificates
 	s = n.newServer(deps, func(s *server.Server) http.Handler {
@@ -83,6 +84,9 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 		topics.list = nil // those brokers can have them
 	}
 	if err := topics.prepare(ctx); err != nil {
+		return Started{}, err
+	}
+	if err := n.startSample(ctx); err != nil {
 		return Started{}, err
 	}
 	if n.controller.Image().PartitionCount() >= manyPartitions {

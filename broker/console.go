@@ -45,7 +45,7 @@ func (n *node) pages(s *server.Server, site site, set *replica.Set, measured *me
 		Login:     site.login(listeners, n.Now, s.Logger()),
 		Console: console.New(console.Options{
 			NodeID: id, Dial: s.DialFor, Visitor: n.visitors(s, schemas), Others: peer.Dialer{Network: n.Network}, Now: n.Now, Logger: n.Logger,
-			Facts: n.self.Facts, ActiveController: n.controller.Leader, Faults: n.faults.Banner,
+			Facts: n.self.Facts, ActiveController: n.controller.Leader, Faults: n.faults.Banner, HasMirrors: n.mirrorReport().Exist, MirrorOf: n.mirrorReport().Of,
 			Reclaim:  s.Reclaim,
 			Consumed: func() int64 { return s.Traffic().Consumed },
 			Go:       s.Background,

@@ -15,6 +15,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/broker/config/provider"
 	"blumfeld/cli/container"
+	"blumfeld/cli/internal/mirrors"
 	"blumfeld/cli/secure"
 )
 
@@ -54,6 +55,7 @@ type flags struct {
 	temporary  bool
 	secure     bool
 	join       joinFlags
+	sample     mirrors.Sample
 	file       string
 	container  bool
 	tier       string
@@ -85,6 +87,7 @@ func newFlags(getenv func(string) string) *flags {
 	f.BoolVar(&f.secure, "secure", false, "TLS, passwords and ACLs for a single node or with --join: create a certificate and the user admin, and write the configuration "+
 		"for clients to the folder client of the data directory")
 	f.StringVar(&f.tier, "tier", "", "tiered storage: topics with remote.storage.enable keep their old records in s3://BUCKET/PREFIX or file:///FOLDER")
+	f.sample.AddFlags(f.FlagSet)
 	f.addJoinFlags()
 	f.addFaultFlags()
 	f.StringVar(&f.file, "config", "", "read broker properties from this file; flags override its values; a broker also takes the file as its operand, like kafka-server-start")

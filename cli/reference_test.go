@@ -52,7 +52,7 @@ func writeCommands(w io.Writer, root *cobra.Command) {
 			write(cmd)
 		}
 	}
-	fmt.Fprint(w, "\nExcept for `search`, they also work with Apache Kafka, where schemas need `--registry`. A destructive command shows its plan and asks,\n"+
+	fmt.Fprint(w, "\nExcept for `search` and `mirror`, they also work with Apache Kafka, where schemas need `--registry`. A destructive command shows its plan and asks,\n"+
 		"unless it has `--yes`. Results go to standard output, and all other text to standard error. All but [`profile`](profiles.md) have these flags:\n\n| flag | purpose |\n|---|---|\n")
 	new(call.Call).Connects(new(cobra.Command)).PersistentFlags().VisitAll(func(f *pflag.Flag) {
 		name := "`--" + f.Name + "`"

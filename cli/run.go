@@ -36,7 +36,7 @@ func runNode(ctx context.Context, in *call.Call, f *flags, cmd *command, args []
 	if err != nil {
 		return explainListeners(err)
 	}
-	stdout, notes := in.Out, o.notes(f.file != "")
+	stdout, notes := in.Out, o.notes(f.file != "")+f.sample.Note()
 	level := new(slog.LevelVar)
 	level.Set(o.logLevel)
 	logger := newLogger(in.Err, level, json)
@@ -107,6 +107,9 @@ func runNode(ctx context.Context, in *call.Call, f *flags, cmd *command, args []
 	}
 	if cmd != nil {
 		return cmd.run(ctx, c, args, stdout)
+	}
+	if c.Mirror, c.MirrorLogin, err = f.sample.Read(in); err != nil {
+		return err
 	}
 	files := cmp.Or[vfs.FS](c.FS, vfs.OS{})
 	if o.secure {

@@ -34,6 +34,7 @@ func operations() map[private.Op]operation {
 		private.GroupHistory:   {0, 0, describesGroup},
 		private.WriteSchemas:   {0, 0, forVisitor},
 		private.ReportEvidence: {0, 0, describesSomething},
+		private.FindMirror:     {0, 0, describesSomething},
 		private.ReportHealth:   {0, 0, describesCluster},
 		private.PlanMirror:     {0, 0, changesMirrors},
 		private.CreateMirror:   {0, 0, changesMirrors},

@@ -60,6 +60,9 @@ type Options struct {
 	ActiveController func() int32
 	// Faults returns the warning that the broker fails on purpose, or "". It can be nil.
 	Faults func(withRules bool) string
+	// HasMirrors reports whether there is a mirror, and MirrorOf returns the one that keeps a topic read-only, or "". Both can be nil.
+	HasMirrors func() bool
+	MirrorOf   func(topic string) string
 	// Reclaim returns free memory to the operating system. The console calls it after a page with large records.
 	Reclaim func()
 	Trace   Tracer
@@ -177,7 +180,7 @@ func New(o Options) http.Handler {
 	}
 	c := &console{
 		Options:   o,
-		templates: sync.OnceValue(parseTemplates),
+		templates: sync.OnceValue(o.parseTemplates),
 		secret:    sync.OnceValue(rand.Text),
 		reading:   make(chan struct{}, maxReading),
 		saving:    make(chan struct{}, maxSaving),

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"blumfeld/internal/mirror"
 	"blumfeld/internal/verdict"
 )
 
@@ -23,6 +24,7 @@ type overviewPage struct {
 	Size, Free int64 // in bytes: the logs of all brokers; the free space of the log directory that has the least
 	Problems   verdict.Findings
 	Doctor     doctorCard
+	Mirrors    []mirror.Status
 	Host       string
 	Sizes      bool // the visitor may see sizes and rates
 }
@@ -71,6 +73,7 @@ func readOverview(ctx context.Context, v *visit) (any, error) {
 	page.addLive(v)
 	page.Topics = v.topicTable(ctx, topics, "size", false, overviewRows)
 	v.addPastLag(ctx, page.Groups)
+	page.Mirrors = v.mirrors(ctx)
 	return page, nil
 }
 

@@ -101,7 +101,7 @@ func TestTableWithHostileNames(t *testing.T) {
 	const name = `"><script>alert(1)</script>'&name=other`
 	chart := newChart(name, time.Time{}, time.Time{}.Add(time.Hour), nil)
 	var out bytes.Buffer
-	if err := parseTemplates().ExecuteTemplate(&out, "topics", &topicTable{Rows: []*topicRow{{topic: &topic{Name: name}, Written: -1, Hour: chart}}}); err != nil {
+	if err := (Options{}).parseTemplates().ExecuteTemplate(&out, "topics", &topicTable{Rows: []*topicRow{{topic: &topic{Name: name}, Written: -1, Hour: chart}}}); err != nil {
 		t.Fatal(err)
 	}
 	if page := out.String(); strings.Contains(page, "<script>") || !strings.Contains(page, `href="topic?name=%22%3e%3cscript%3ealert%281%29%3c%2fscript%3e%27%26name%3dother"`) {

@@ -50,9 +50,9 @@ func rootOf(address *url.URL) string {
 	return strings.Repeat("../", min(strings.Count(strings.TrimPrefix(address.EscapedPath(), "/"), "/"), deepest))
 }
 
-func parseTemplates() *template.Template {
+func (o Options) parseTemplates() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
-		"counted": counted, "recordCount": recordCount,
+		"counted": counted, "recordCount": recordCount, "mirrorOf": o.mirrorOf,
 		"number": number, "size": size, "plural": plural, "list": list, "time": formatTime, "camel": camel, "formats": allFormats,
 		"format": formatName, "version": versionAddress, "short": units.Short,
 	}).ParseFS(pages, "pages/*.html"))

@@ -22,6 +22,7 @@ import (
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
+	"blumfeld/internal/mirror"
 	"blumfeld/internal/tier/keeper"
 	"blumfeld/internal/tier/reader"
 	"blumfeld/internal/verdict"
@@ -54,6 +55,7 @@ type Broker struct {
 	Keeper      *keeper.Keeper
 	Reader      *reader.Reader
 	Facts       func(sees func(topic string) bool) verdict.Facts // what the broker knows without a request
+	Mirrors     func(sees func(topic string) bool) []mirror.Condition
 
 	HasTier       bool
 	EachPartition bool // false leaves out the series with the label `partition`
@@ -102,8 +104,9 @@ type snapshot struct {
 	quorum  controller.Quorum // only on the active controller
 	replicas
 	groups
-	open   txn.Open
-	tiered map[string]tieredTopic
+	open    txn.Open
+	tiered  map[string]tieredTopic
+	mirrors []mirror.Condition
 }
 
 func (m Collector) snapshot() *snapshot {
@@ -118,6 +121,9 @@ func (m Collector) snapshot() *snapshot {
 	if m.Broker != nil {
 		s.groups = m.readGroups(ctx, s.image)
 		s.replicas, s.open, s.tiered = m.readReplicas(), m.Txns.Open(), m.readTier(s.image)
+		if m.Mirrors != nil {
+			s.mirrors = m.Mirrors(func(string) bool { return true })
+		}
 	}
 	return s
 }

@@ -33,6 +33,7 @@ func TestReference(t *testing.T) {
 		{"Topics and replication", partitionFamilies(), "A broker has the series of a topic while it has one of its replicas."},
 		{"Disks and the cleaner", dirFamilies(), ""},
 		{"Tiered storage", tierFamilies(), "Only a broker that uses [tiered storage](tiered-storage.md) has them."},
+		{"Mirrors", mirrorFamilies(), "Only a cluster with a [mirror](mirrors.md) has them."},
 		{"Groups and transactions", groupFamilies(), "Only the coordinator of a group has its series; see [their limits](monitoring.md#the-number-of-series). The `type` of a group is\n" +
 			"`classic`, `consumer`, `share` or `streams`. That of an acknowledgement is one of " + code(slices.Sorted(maps.Values(acknowledgementTypes()))) + "."},
 	} {

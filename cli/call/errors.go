@@ -22,9 +22,9 @@ const (
 	Usage Code = 2
 	// A broker that the command needs does not answer.
 	Unreachable Code = 3
-	// The topic, partition, group, schema, user, ACL, quota or profile does not exist.
+	// The topic, partition, group, schema, user, ACL, quota, mirror or profile does not exist.
 	NotFound Code = 4
-	// `cluster status` or `doctor` has found a problem.
+	// `cluster status` or `doctor` has found a problem, or a partition of a mirror has stopped.
 	Unwell Code = 5
 	// TLS or the login has failed, or the user lacks a right. `acl check` has found that the operation is denied.
 	Denied Code = 6

@@ -74,7 +74,7 @@ func produceCommand(c *call.Call) *cobra.Command {
 		f.jsonKeys, f.jsonValues = encoder.HasSchemas()
 		in := input{produceFlags: &f, call: c, parse: parse, encoder: &encoder}
 		record := func(line []byte) (*kgo.Record, error) { return in.record(ctx, line) }
-		err = produce(ctx, Producer{Call: c, Topic: args[0], Parse: record, Options: []kgo.Opt{compression}, notesNewTopic: true})
+		err = produce(ctx, Producer{Call: c, Topic: args[0], Parse: record, Options: []kgo.Opt{compression}, notesNewTopic: true, refusesMirror: true})
 		if n := in.skipped.Load(); n > 0 {
 			c.Notef("Skipped %s. With --tombstones, an empty line is a null value.\n", terminal.Count(int(n), "empty line"))
 		}

@@ -17,6 +17,7 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/private"
 )
 
 const (
@@ -40,6 +41,7 @@ type Producer struct {
 	Parse func(line []byte) (*kgo.Record, error)
 
 	notesNewTopic bool // its name may be a typing error
+	refusesMirror bool // instead of waiting for its promotion
 }
 
 // production is the state of Producer.Run.
@@ -185,6 +187,12 @@ func (s *production) openTopic(ctx context.Context) error {
 	}
 	if s.topic.isNew && s.notesNewTopic {
 		s.Call.Notef("Created the topic %s with %s.\n", s.Topic, terminal.Count(len(s.topic.leaders), "partition"))
+	}
+	if leader := s.topic.leaders[0]; s.refusesMirror && !s.topic.isNew && leader >= 0 {
+		if name := private.MirrorOf(ctx, s.topic.client.Broker(int(leader)).Request, s.Topic); name != "" {
+			return call.Errorf(call.Failed, "the topic %s is a read-only copy of the mirror %s", s.Topic, name).
+				Try("Write to its source, or end the copying with blumfeld mirror promote %s %s.", name, s.Topic)
+		}
 	}
 	err := Retry(ctx, s.Call.Timeout, func(ctx context.Context) error {
 		all, err := kadm.NewClient(s.topic.client).DescribeTopicConfigs(ctx, s.Topic)

@@ -5,11 +5,13 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/admin"
 	"blumfeld/broker/config"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/private"
 	"blumfeld/internal/verdict"
 	"blumfeld/internal/verdict/survey"
 )
@@ -22,6 +24,7 @@ type description struct {
 	Partitions []partition      `json:"partitions"`
 	Configs    []setting        `json:"configs"`
 	Groups     []reader         `json:"groups"`
+	Mirror     string           `json:"mirror,omitempty"` // that keeps it read-only
 }
 
 type partition struct {
@@ -72,6 +75,7 @@ func describeCommand(c *call.Call) *cobra.Command {
 				settings, err := a.Settings(ctx, t.Name)
 				d = describe(t, a.AddSizes(ctx, []*admin.Topic{t}), a.Readers(ctx, t))
 				d.addConfigs(settings, allConfigs)
+				d.addMirror(ctx, a.Client, t)
 				if settings.Value(config.TopicRemoteStorageEnable.Name()) == "true" {
 					d.addTiers(ctx, a.Client, t)
 				}
@@ -103,7 +107,7 @@ func stale(ctx context.Context, a *admin.Client) bool {
 
 // describe leaves a sum unknown if one of its parts is.
 func describe(t *admin.Topic, disks map[int32][]admin.Disk, readers []*admin.Group) description {
-	d := description{summarize(t), terminal.Number(t.Records()), terminal.Number(t.Size()), nil, []partition{}, []setting{}, []reader{}}
+	d := description{summarize(t), terminal.Number(t.Records()), terminal.Number(t.Size()), nil, []partition{}, []setting{}, []reader{}, ""}
 	for _, p := range t.Partitions {
 		row := partition{
 			p.ID, terminal.Number(p.Leader), append([]int32{}, p.Replicas...), append([]int32{}, p.ISR...),
@@ -143,6 +147,17 @@ func (d *description) addTiers(ctx context.Context, a *admin.Client, t *admin.To
 	}
 }
 
+func (d *description) addMirror(ctx context.Context, a *admin.Client, t *admin.Topic) {
+	for _, p := range t.Partitions {
+		if p.Leader >= 0 && p.End >= 0 { // it has just answered
+			d.Mirror = private.MirrorOf(ctx, func(ctx context.Context, in kmsg.Request) (kmsg.Response, error) {
+				return admin.Ask[kmsg.Response](ctx, a, p.Leader, in)
+			}, t.Name)
+			return
+		}
+	}
+}
+
 func (d *description) addConfigs(settings admin.Settings, all bool) {
 	for _, s := range settings {
 		switch {
@@ -165,6 +180,9 @@ func (d *description) print(out *terminal.Terminal) error {
 	}
 	table.Row("Topic:", d.Name)
 	table.Row("Id:", d.ID)
+	if d.Mirror != "" {
+		table.Row("Mirror:", d.Mirror+" (read-only until it is promoted)")
+	}
 	table.Row("Partitions:", d.PartitionCount)
 	table.Row("Replicas:", d.ReplicationFactor)
 	table.Row("Records:", d.Records)

@@ -138,6 +138,20 @@ groups:
         annotations:
           summary: "The uploads of {{ $labels.instance }} are {{ $value | humanizeDuration }} late."
           description: "Its disk fills, and the bucket lacks these records. blumfeld cluster status has the error of the store."
+      - alert: BlumfeldMirrorStopped
+        expr: max by (job, mirror) (blumfeld_mirror_stopped_partitions) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} no longer copies {{ $value }} of its partitions."
+          description: "They keep their records. blumfeld mirror status has the reason; then resync them, or promote them by force."
+      - alert: BlumfeldMirrorSilent
+        expr: max by (job, mirror) (blumfeld_mirror_silence_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A part of the mirror {{ $labels.mirror }} has not heard from its source for {{ $value | humanizeDuration }}."
+          description: "Its real lag is unknown. blumfeld mirror status has the error."
   - name: blumfeld-clients
     rules:
       - alert: BlumfeldRequestsFail

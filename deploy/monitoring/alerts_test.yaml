@@ -215,6 +215,28 @@ tests:
       - eval_time: 8m
         expr: 'sum without (alertname, alertstate, severity) (ALERTS{alertname="BlumfeldUploadsLag",alertstate="firing"})'
         exp_samples: [{ labels: '{job="k",instance="a"}', value: 1 }]
+  - name: BlumfeldMirrorStopped
+    interval: 1m
+    input_series:
+      - { series: 'blumfeld_mirror_stopped_partitions{job="k",instance="a",mirror="old"}', values: 0 0 2x5 }
+      - { series: 'blumfeld_mirror_stopped_partitions{job="k",instance="b",mirror="old"}', values: 0 0 2x5 }
+      - { series: 'blumfeld_mirror_stopped_partitions{job="k",instance="a",mirror="other"}', values: 0x7 }
+    promql_expr_test:
+      - { eval_time: 2m, expr: 'ALERTS{alertname="BlumfeldMirrorStopped",alertstate="firing"}' }
+      - eval_time: 4m
+        expr: 'sum without (alertname, alertstate, severity) (ALERTS{alertname="BlumfeldMirrorStopped",alertstate="firing"})'
+        exp_samples: [{ labels: '{job="k",mirror="old"}', value: 1 }]
+  - name: BlumfeldMirrorSilent
+    interval: 1m
+    input_series:
+      - { series: 'blumfeld_mirror_silence_seconds{job="k",instance="a",mirror="old"}', values: 0+60x10 }
+      - { series: 'blumfeld_mirror_silence_seconds{job="k",instance="b",mirror="old"}', values: 0+60x10 }
+      - { series: 'blumfeld_mirror_silence_seconds{job="k",instance="a",mirror="other"}', values: 0+60x4 0x5 }
+    promql_expr_test:
+      - { eval_time: 6m, expr: 'ALERTS{alertname="BlumfeldMirrorSilent",alertstate="firing"}' }
+      - eval_time: 8m
+        expr: 'sum without (alertname, alertstate, severity) (ALERTS{alertname="BlumfeldMirrorSilent",alertstate="firing"})'
+        exp_samples: [{ labels: '{job="k",mirror="old"}', value: 1 }]
   - name: BlumfeldRequestsFail
     interval: 1m
     input_series:

@@ -35,6 +35,7 @@ type Progress struct {
 	SourceEnd   int64     `json:"source_end"`   // -1: unknown
 	Contact     time.Time `json:"contact,omitzero"`
 	Bytes       int64     `json:"bytes"` // that this leader has copied
+	Began       time.Time `json:"-"`     // this leader epoch
 
 	Trouble      string    `json:"trouble,omitempty"` // the last error, which the leader tries to overcome
 	TroubleSince time.Time `json:"trouble_since,omitzero"`

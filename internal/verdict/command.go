@@ -46,6 +46,20 @@ func Trim(topic string, partition int32, before int64) Command {
 	return Run(withOperands([]string{"topic", "trim", "-p", fmt.Sprint(partition), "--before", fmt.Sprint(before), "--yes"}, topic)...).losing()
 }
 
+// Resync copies the stopped partitions of a mirror anew.
+func Resync(mirror string) Command {
+	return Run(withOperands([]string{"mirror", "resync", "--yes"}, mirror)...).losing()
+}
+
+// Promote makes topics of a mirror writable.
+func Promote(mirror string, topics []string, force bool) Command {
+	operands := append([]string{mirror}, topics...)
+	if force {
+		return Run(withOperands([]string{"mirror", "promote", "--force", "--yes"}, operands...)...).losing()
+	}
+	return Run(withOperands([]string{"mirror", "promote"}, operands...)...)
+}
+
 func (c Command) ifGone(ids ...int32) Command {
 	c.IfGone = append([]int32{}, ids...)
 	return c

@@ -3,6 +3,7 @@ package mirrors
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -113,9 +114,13 @@ func deleteCommand(c *call.Call) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if i := slices.IndexFunc(s.Topics, func(t mirror.TopicStatus) bool { return t.State != mirror.Promoted }); i >= 0 {
+			return call.Errorf(call.Failed, "the mirror still has read-only topics, such as %s", s.Topics[i].Name).
+				Try("Keep them with blumfeld mirror promote %s, which needs no source with --force, or remove them with blumfeld topic delete.", m.name)
+		}
 		plan := func(t *terminal.Terminal) {
 			printTopics(t, s.Topics)
-			printNotes(t, "PROBLEM", s.Problems)
+			printNotes(t, "warning", s.Warnings)
 			t.Printf("The topics stay. The cluster forgets the credentials, and no longer warns if the source grows.\n")
 		}
 		if *dryRun {

@@ -84,7 +84,7 @@ func (o *creation) run(ctx context.Context, m *client) error {
 		return call.Errorf(call.Usage, "the mirror has no source").Try("Add --from HOST:PORT.")
 	}
 	op := private.CreateMirror // it checks first, and replaces only the topics that it is given
-	if o.dryRun {
+	if o.dryRun || o.replace {
 		op = private.PlanMirror
 	}
 	var plan mirror.Plan
@@ -92,14 +92,16 @@ func (o *creation) run(ctx context.Context, m *client) error {
 		return err
 	}
 	shown := false
-	if o.replace && !o.dryRun && !plan.Created && len(plan.Problems) == 0 {
+	if o.replace && !o.dryRun && len(plan.Problems) == 0 {
 		confirmed := mirror.Create{Spec: o.spec, Replace: plan.Replace}
 		question := fmt.Sprintf("Replace %s of this cluster?", terminal.Count(len(plan.Replace), "topic"))
-		if err := m.Confirm(ctx, question, func(t *terminal.Terminal) { o.print(t, plan) }); err != nil {
-			return err
+		if shown = len(plan.Replace) > 0 && !m.Yes; shown {
+			if err := m.Confirm(ctx, question, func(t *terminal.Terminal) { o.print(t, plan) }); err != nil {
+				return err
+			}
 		}
-		plan, shown = mirror.Plan{}, !m.Yes
-		if err := m.do(ctx, op, confirmed, login, &plan); err != nil {
+		plan = mirror.Plan{}
+		if err := m.do(ctx, private.CreateMirror, confirmed, login, &plan); err != nil {
 			return err
 		}
 	}

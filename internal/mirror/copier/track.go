@@ -17,6 +17,7 @@ type track struct {
 	epoch  int32
 	mirror string
 	ownID  bool
+	began  time.Time
 	chores signal
 
 	ended  atomic.Bool // nothing more is fetched for it
@@ -48,7 +49,7 @@ type moment struct{ at, end int64 }
 
 // newTrack takes over from the track of the broker's last leader epoch, if there is one.
 func newTrack(p *replica.Partition, s *metadata.PartitionState, last *track, chores signal) *track {
-	t := &track{p: p, epoch: s.LeaderEpoch, mirror: s.Copy.Mirror, ownID: s.Copy.OwnID, chores: chores, k: knowledge{start: -1, end: -1}}
+	t := &track{p: p, epoch: s.LeaderEpoch, mirror: s.Copy.Mirror, ownID: s.Copy.OwnID, began: time.Now(), chores: chores, k: knowledge{start: -1, end: -1}}
 	t.k.fresh = moment{s.Copy.FreshAt, s.Copy.FreshEnd}
 	if last != nil {
 		k := last.known()
@@ -106,7 +107,7 @@ func stop(reason mirror.Stop, format string, args ...any) error {
 func (t *track) progress() mirror.Progress {
 	k, at := t.known(), t.p.Offsets()
 	p := mirror.Progress{
-		Topic: t.p.Topic(), Partition: t.p.ID(), LeaderEpoch: t.epoch,
+		Topic: t.p.Topic(), Partition: t.p.ID(), LeaderEpoch: t.epoch, Began: t.began,
 		Start: at.LogStart, Stable: at.LastStable, End: at.HighWatermark, EndEpoch: t.p.EpochAt(at.HighWatermark - 1), Reached: -1,
 		SourceStart: k.start, SourceEnd: k.end, Contact: k.contact, Bytes: k.bytes, Trouble: k.trouble, TroubleSince: k.troubleSince,
 	}

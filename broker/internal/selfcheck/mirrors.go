@@ -1,0 +1,169 @@
+package selfcheck
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/mirror"
+	"blumfeld/internal/private"
+	"blumfeld/internal/verdict"
+	"blumfeld/security/acl"
+)
+
+// mirrorPatience is how long a copy may fail, or a promotion last, until this is a problem. A failover of the source is shorter.
+const mirrorPatience = time.Minute
+
+// Mirrors tells how the mirrors are doing. Texts of a source are only in the remedies, which need Describe on the cluster.
+type Mirrors struct {
+	Image    func() *metadata.Image
+	Progress func(name string) []mirror.Progress
+	Polled   func(name string) (problems []mirror.Note, since time.Time)
+}
+
+// Exist reports whether the cluster has a mirror.
+func (m Mirrors) Exist() bool { return m.Image().Mirrors().Len() > 0 }
+
+// Of returns the mirror that keeps a topic read-only, or "".
+func (m Mirrors) Of(topic string) string {
+	if t, ok := m.Image().Topic(topic); ok {
+		for _, p := range t.Partitions {
+			if p.Copy.ReadOnly() {
+				return p.Copy.Mirror
+			}
+		}
+	}
+	return ""
+}
+
+// Find is the handler of private.FindMirror.
+func (m Mirrors) Find(_ context.Context, c private.Call, rights private.Rights) (any, []byte, error) {
+	if name := m.Of(string(c.Data)); name != "" && rights.May(acl.Describe, acl.Topic(string(c.Data))) {
+		return struct{}{}, []byte(name), nil
+	}
+	return struct{}{}, nil, nil
+}
+
+// Conditions returns all mirrors.
+func (m Mirrors) Conditions(sees Sees) (all []mirror.Condition) {
+	image := m.Image()
+	for name, stored := range image.Mirrors().All() {
+		spec, _ := mirror.Decode(stored) // the error is the trouble of each partition
+		c := mirror.Condition{Name: name, Paused: spec.Paused, Closed: spec.Closed}
+		for t := range image.Topics() {
+			if m.Of(t.Name) == name && sees(t.Name) {
+				addStates(&c, t)
+			}
+		}
+		for _, p := range m.Progress(name) {
+			if t, ok := image.Topic(p.Topic); ok && int(p.Partition) < len(t.Partitions) && sees(p.Topic) {
+				if state := t.Partitions[p.Partition].Copy; state.Foreign() && state.Stop == "" {
+					c.Copying = append(c.Copying, p)
+				} else if state.ReadOnly() && !state.Foreign() && p.LeaderEpoch >= state.Epoch {
+					c.Sealing = append(c.Sealing, p)
+				}
+			}
+		}
+		all = append(all, c)
+	}
+	return all
+}
+
+func addStates(c *mirror.Condition, t *metadata.Topic) {
+	var copying, promoted bool
+	for n, p := range t.Partitions {
+		copying, promoted = copying || p.Copy.Foreign(), promoted || p.Copy != nil && !p.Copy.ReadOnly()
+		if p.Copy.Foreign() && p.Copy.Stop != "" && p.Copy.Stop != string(mirror.Replacing) {
+			c.Stopped = append(c.Stopped, mirror.PartitionStatus{Progress: mirror.Progress{Topic: t.Name, Partition: int32(n)}, Stop: mirror.Stop(p.Copy.Stop)})
+		}
+	}
+	if copying && promoted {
+		c.Split = append(c.Split, t.Name)
+	}
+}
+
+// AddFindings is an element of Broker.Checks.
+func (m Mirrors) AddFindings(v *verdict.Verdict, sees Sees) {
+	for _, c := range m.Conditions(sees) {
+		checkStops(v, c)
+		checkCopies(v, c)
+		checkPromotion(v, c)
+		m.checkPolls(v, c, sees)
+	}
+}
+
+// checkPolls judges all but the records: new topics, groups, ACLs, schemas, and the source after the promotion.
+func (m Mirrors) checkPolls(v *verdict.Verdict, c mirror.Condition, sees Sees) {
+	name := c.Name
+	notes, since := m.Polled(name)
+	var grown []string
+	lasts := !since.IsZero() && time.Since(since) >= mirrorPatience
+	for _, n := range notes {
+		switch {
+		case n.Topic != "" && !sees(n.Topic):
+		case n.Kind == "source_grew":
+			if n.Topic != "" && !slices.Contains(grown, n.Topic) {
+				grown = append(grown, n.Topic)
+			}
+		case lasts:
+			lasts = false // the status has the others
+			v.Problems.Add("mirror_failing", "cannot follow its source in everything", []string{"mirror " + name},
+				fmt.Sprintf("The error is: %s. See blumfeld mirror status %s.", strings.TrimPrefix(n.Topic+": "+n.Text, ": "), name), verdict.Wait())
+		}
+	}
+	var end []verdict.Command
+	if c.Closed {
+		end = append(end, verdict.Run("mirror", "delete", name, "--yes"))
+	}
+	v.Problems.Add("mirror_source_grew", "the source of the mirror "+name+" has grown after the promotion", grown,
+		"Move the clients that still write there, and save their records: nobody copies them. blumfeld mirror status "+name+" --partitions has the offsets. "+
+			"The warning ends with the mirror, when all its topics are promoted.", end...)
+}
+
+func placeOf(p mirror.Progress) string { return fmt.Sprint(p.Topic, "-", p.Partition) }
+
+func checkStops(v *verdict.Verdict, c mirror.Condition) {
+	var places, topics []string
+	advice := ""
+	for i, p := range c.Stopped {
+		if places, topics = append(places, placeOf(p.Progress)), append(topics, p.Topic); i == 0 {
+			advice = fmt.Sprintf("In %s, %s.", places[0], p.Stop.Explain())
+		}
+	}
+	v.Problems.Add("mirror_stopped", "no longer copied by the mirror "+c.Name, places,
+		advice+" A resync copies anew, and keeps the old log as a stray. A forced promotion makes the topic writable as it is.",
+		verdict.Resync(c.Name), verdict.Promote(c.Name, slices.Compact(topics), true))
+}
+
+// troubles returns the partitions that have waited too long, and the first of their errors as a sentence.
+func troubles(all []mirror.Progress, since func(mirror.Progress) time.Time) (places []string, cause string) {
+	for _, p := range all {
+		if at := since(p); !at.IsZero() && time.Since(at) >= mirrorPatience {
+			if places = append(places, placeOf(p)); cause == "" && p.Trouble != "" {
+				cause = "The error is: " + p.Trouble + ". "
+			}
+		}
+	}
+	return places, cause
+}
+
+func checkCopies(v *verdict.Verdict, c mirror.Condition) {
+	if c.Paused && len(c.Copying) > 0 {
+		v.Notes.Add("mirror_paused", "paused", []string{"mirror " + c.Name}, "The source can delete what the copy lacks.", verdict.Run("mirror", "resume", c.Name))
+		return
+	}
+	places, cause := troubles(c.Copying, func(p mirror.Progress) time.Time { return p.TroubleSince })
+	v.Problems.Add("mirror_failing", "the mirror "+c.Name+" cannot copy", places, cause+"Repair the cause; blumfeld mirror alter changes the address and the "+
+		"credentials. If the source is gone for good, see blumfeld mirror promote --force.", verdict.Wait())
+}
+
+func checkPromotion(v *verdict.Verdict, c mirror.Condition) {
+	places, cause := troubles(c.Sealing, func(p mirror.Progress) time.Time { return p.Began })
+	v.Problems.Add("mirror_promotion_stuck", "the promotion of the mirror "+c.Name+" does not end", places,
+		cause+"It goes on by itself when these partitions have enough replicas in sync, and room on their disks.", verdict.Wait())
+	v.Problems.Add("mirror_promotion_stuck", "only some partitions are promoted", c.Split, "Repeat the promotion, with --force if the source is gone.",
+		verdict.Promote(c.Name, c.Split, false))
+}

@@ -1,0 +1,17 @@
+package broker
+
+import (
+	"blumfeld/broker/api"
+	"blumfeld/broker/internal/selfcheck"
+	"blumfeld/internal/private"
+)
+
+func (n *node) mirrorReport() selfcheck.Mirrors {
+	return selfcheck.Mirrors{Image: n.controller.Image, Progress: n.copier.Progress, Polled: n.mirrors.Known}
+}
+
+// reportMirrors adds the mirrors to the broker's report, and tells which topics they have.
+func (n *node) reportMirrors(deps *api.Deps) {
+	deps.Operations[private.FindMirror] = n.mirrorReport().Find
+	n.self.Checks = append(n.self.Checks, n.mirrorReport().AddFindings)
+}

@@ -1,0 +1,10 @@
+package mirror
+
+// Condition is what one broker knows about a mirror without a request.
+type Condition struct {
+	Name             string
+	Paused, Closed   bool
+	Stopped          []PartitionStatus // of the whole cluster; only their places and reasons
+	Split            []string          // topics of which only some partitions are promoted
+	Copying, Sealing []Progress        // that this broker leads
+}
