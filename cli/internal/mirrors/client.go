@@ -130,6 +130,10 @@ func (m *client) do(ctx context.Context, op private.Op, args any, login []byte, 
 	if errors.Is(err, private.ErrNoCalls) || errors.Is(err, kerr.UnsupportedVersion) {
 		return call.Errorf(call.Failed, "this broker has no mirrors: %w", err).Try("-b names the Blumfeld that gets the copy, and --from the source.")
 	}
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return call.Errorf(call.Denied, "%w", err).
+			Try("With ACLs, mirrors need Alter on the cluster, and Describe for a look. Without them, run the command on a broker's machine with -b localhost:PORT.")
+	}
 	return err
 }
 

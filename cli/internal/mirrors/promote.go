@@ -93,6 +93,9 @@ func (m *client) promote(ctx context.Context, request mirror.Promote) error {
 		if !proof.Stuck && news.due(proof.Waiting) {
 			news.print(proof.Waiting)
 		}
+		if seeds, _ := m.Seeds(); len(seeds) > 1 && slices.ContainsFunc(proof.Waiting, func(n mirror.Note) bool { return n.Kind == "metadata" }) {
+			m.broker = nil // it can be cut off from the controllers
+		}
 		return proof.Done || proof.Stuck, err
 	})
 	switch {
