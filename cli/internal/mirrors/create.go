@@ -118,7 +118,7 @@ func (o *creation) run(ctx context.Context, m *client) error {
 	})
 	switch {
 	case len(plan.Problems) > 0:
-		return call.Errorf(call.Failed, "the plan has %s", terminal.Count(len(plan.Problems), "problem")).Try("Repeat the command when they are solved.")
+		return call.Errorf(call.Failed, "the plan has %s", terminal.Count(len(plan.Problems), "problem")).Try("Repeat the command when that is solved.")
 	case plan.Created, o.dryRun && (o.replace || len(plan.Replace) == 0):
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -57,7 +58,7 @@ func (p *mirrorPair) matches(what, text string, patterns []string) {
 func (p *mirrorPair) page(path string, patterns ...string) {
 	p.t.Helper()
 	client := http.Client{Transport: &http.Transport{DialContext: p.dst.machines.Dial, DisableKeepAlives: true}}
-	response, err := client.Get("http://user:" + ConsolePassword + "@" + p.dst.Brokers()[0] + path)
+	response, err := client.Get("http://user:" + url.PathEscape(ConsolePassword) + "@" + p.dst.Brokers()[0] + path)
 	p.dst.Check(err)
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
@@ -82,7 +83,7 @@ func TestMirrorCommandsMoveIn(t *testing.T) {
 			p.shell("mirror create old "+flags, call.Usage)
 		}
 		p.shell("mirror create old ordres --from SOURCE", call.Failed, `PROBLEM .*"ordres"`)
-		p.shell("mirror create old --from SOURCE --since 1h --dry-run", 0, `since 19`, `^orders +2 +20 `)
+		p.shell("mirror create old --from SOURCE --since 1h --dry-run", 0, `since \d{4}-`, `^orders +2 +20 `)
 		p.shell("mirror list --json", 0, `"mirrors":\[\]`)
 		p.shell("mirror create old --exclude logs --group bill* --exclude-group x --follow-start y --replicas 1 --config retention.ms=30d --rate 1MB --from-config "+
 			p.clientFile("bootstrap.servers="+p.src.Brokers()[0]), 0, "Created the mirror old")
