@@ -14,6 +14,8 @@ const maxPartitionBytes = 900_000
 // checkProducer returns an error if a request does not have the current producer id and epoch.
 func (m *machine) checkProducer(producerID int64, epoch int16) error {
 	switch {
+	case m.meta.awaits(producerID):
+		return kerr.ConcurrentTransactions
 	case m.meta.producerID != producerID:
 		return kerr.InvalidProducerIDMapping
 	case m.meta.epoch != epoch:

@@ -10,7 +10,7 @@ func (m *machine) init(e initEvent, now int64) []effect {
 	}
 	named := r.ProducerID != noProducerID // the producer already has an id and an epoch, and sends them (KIP-360)
 	switch {
-	case m.busy():
+	case m.busy() || m.meta.awaits(r.ProducerID):
 		return fail(kerr.ConcurrentTransactions)
 	case named && !m.recognises(r.ProducerID, r.Epoch):
 		return fail(kerr.ProducerFenced)

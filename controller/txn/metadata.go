@@ -89,6 +89,11 @@ func (d *metadata) complete(now int64) *metadata {
 	return next
 }
 
+// awaits reports whether an id becomes valid when the markers are written. EndTxn has already told it to the producer.
+func (d *metadata) awaits(producerID int64) bool {
+	return producerID != noProducerID && producerID == d.nextProducerID && d.state.preparing()
+}
+
 func (d *metadata) contains(tp TopicPartition) bool {
 	_, found := slices.BinarySearchFunc(d.partitions, tp, comparePartitions)
 	return found

@@ -148,6 +148,8 @@ func TestJudge(t *testing.T) {
 		{"only the doctor is lost", "unreachable_address", []change{detour, sign(1, Arrives, "L", 0, 1, 19, 19)}},
 
 		{"refused", "!refused_records", []change{refused, sign(0, Writes, "orders", 1, 9, 60, 28)}},
+		{"writes to a mirror", "!refused_records", []change{sign(0, Refused, "orders", kerr.NotEnoughReplicas.Code, 9, 30, 3)}},
+		{"promoted", "", []change{sign(0, Refused, "orders", kerr.NotEnoughReplicas.Code, 9, 30, 3), sign(0, Writes, "orders", 1, 9, 60, 1)}},
 		{"goes on well", "refused_records", []change{refused, sign(0, Writes, "orders", 1, 9, 60, 1)}},
 		{"repaired", "", []change{refused, sign(1, Writes, "orders", 1, 1, 20, 20)}},
 		{"a duel", "!fencing_producers", []change{takes, fenced, fencedAgain}},
