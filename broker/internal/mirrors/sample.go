@@ -51,7 +51,7 @@ func (m *Manager) Ensure(ctx context.Context, spec mirror.Spec, login []byte) er
 	case err != nil:
 		return err
 	case len(plan.Problems) > 0:
-		return errors.New(sentence(plan.Problems[0]))
+		return errors.New(strings.ReplaceAll(sentence(plan.Problems[0]), "--from-config", "--mirror-config"))
 	case !plan.Created:
 		return fmt.Errorf("this broker has its own topics of these names: %s. Use --temporary or other --log-dirs, and no --topic for them", some(plan.Replace))
 	}
