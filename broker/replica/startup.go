@@ -27,6 +27,8 @@ func (s *Set) findLogs(image *metadata.Image) {
 				s.logDirs[tp] = d
 				s.partitionsIn[d]++
 			case ok && t.ID == found.TopicID && s.holds[Key{t.ID, found.Partition}].Dir != nil: // a second log of a held replica stays as it is
+			case ok && found.TopicID == TopicID{} && t.Partitions[found.Partition].Copy.Awaits(s.opts.NodeID) &&
+				d.SetAside(found.Topic, found.Partition) == nil: // a crash has interrupted its creation
 			case !ok || t.ID != found.TopicID:
 				s.opts.Logger.Warn("a log belongs to no replica of this broker and is renamed as stray",
 					"topic", found.Topic, "partition", found.Partition, "dir", d.Path())

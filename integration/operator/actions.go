@@ -17,6 +17,8 @@ type action struct {
 	pick func(*plan) bool
 	// do must bear any state, because people edit scripts. It returns an error if the cluster refuses, which breaks no law.
 	do func(w *world, topic string, nodes []*node) error
+	// both takes the place of pick and do in an action of mirrorActions.
+	both func(*pair, Step) error
 }
 
 func (a action) name() string {
@@ -25,7 +27,7 @@ func (a action) name() string {
 }
 
 func actionOf(name string) (action, bool) {
-	for _, a := range actions() {
+	for _, a := range append(actions(), mirrorActions()...) {
 		if a.name() == name {
 			return a, true
 		}

@@ -76,7 +76,7 @@ type outcome struct {
 
 func (o outcome) String() string {
 	return fmt.Sprintf("%s (%v): %d steps, %d records served, %d kept, %.0f s, %.1f s of CPU: %s",
-		o.name, o.script.Setup, len(o.Done)+len(o.Refused), o.Fates.Served, o.Fates.Kept, o.took.Seconds(), o.cpu.Seconds(), cmp.Or(o.Failure, "ok"))
+		o.name, o.script.setups(), len(o.Done)+len(o.Refused), o.Fates.Served, o.Fates.Kept, o.took.Seconds(), o.cpu.Seconds(), cmp.Or(o.Failure, "ok"))
 }
 
 func (o outcome) discard() {

@@ -31,7 +31,10 @@ func (w *world) remoteLogs() (all []remoteLog) {
 	return all
 }
 
-func (l remoteLog) topicID() string { return filepath.Base(filepath.Dir(string(l))) }
+func (l remoteLog) topicID() string {
+	id, _, _ := strings.Cut(filepath.Base(filepath.Dir(string(l))), ".") // a mirror adds the history
+	return id
+}
 
 func (l remoteLog) objects(pattern string) []string {
 	paths, _ := filepath.Glob(filepath.Join(string(l), pattern))

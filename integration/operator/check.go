@@ -34,8 +34,11 @@ func (w *world) check() {
 			advice.follow(s)
 			return fmt.Errorf("law (d): the advice does not help: %v", s)
 		}
+		if err := w.pair.repeatLost(w); err != nil {
+			return err
+		}
 		// This is only a note, because the cluster cannot know whether its owner has another registry.
-		for _, f := range filter(s.Notes, func(f finding) bool { return f.Kind == "registry_read_only" }) {
+		for _, f := range filter(s.Notes, func(f finding) bool { return f.Kind == "registry_read_only" && !w.load.standby }) {
 			for _, c := range filter(f.Commands, func(c command) bool { return c.Action == "run" }) {
 				advice.carryOut(f, c)
 			}
@@ -94,7 +97,7 @@ func (w *world) serves() (*reading, error) {
 	}
 	w.load.registered = 0
 	if err := w.round(longRound); err != nil {
-		if w.lostLast { // all logs of a topic can be destroyed; if not, the audit misses their records
+		if w.lostLast && !w.load.standby { // all logs of a topic can be destroyed; if not, the audit misses their records
 			_ = w.ask("topic", "create", "--if-not-exists", transacted+":2")
 			_ = w.ask("topic", "add-partitions", transacted, "2", "--total")
 		}

@@ -9,6 +9,8 @@ import (
 	"strings"
 )
 
+const login = "client/client.properties"
+
 // run runs a command, and returns its standard output. The journal gets the arguments without the flags.
 func (w *world) run(where, binary string, args, flags []string) (string, error) {
 	ctx, cancel := context.WithTimeout(w.ctx, recipeTime)
@@ -43,7 +45,6 @@ func (w *world) runOn(n *node, args ...string) (out string, err error) {
 
 // query runs a command for the cluster.
 func (w *world) query(args ...string) (out string, err error) {
-	const login = "client/client.properties"
 	nodes := filter(w.members(), func(n *node) bool { return n.running() && !n.forced && (!w.secure || n.has(login)) })
 	if len(nodes) == 0 {
 		return "", errors.New("no node runs")

@@ -8,8 +8,13 @@
 //   - (d) If it is not well, following its advice makes it well.
 //   - (e) The records of a tiered topic move to the bucket, where no loss of disks and no election excuses them. A drill serves them too.
 //     In the end the bucket has no orphan.
+//   - (f) A mirror reaches the records of its source at the same offsets, and the offset of its group. It stops only after a loss or a deletion.
+//     What the copy has served stays, or is kept and named after the operator has asked for a new copy.
+//   - (g) A promotion succeeds when it is repeated. Then law (a) holds in the new cluster for all that the old one serves; after a forced one,
+//     for all that was copied.
 //
 // It must not know the inside of a broker. It has what an operator has: the commands, the output of the nodes, clients, and the files.
 //
 // script.go, generate.go, ledger.go and doubts.go are pure. actions.go has the table of actions, and check.go follows the status.
+// pair.go has the actions of a history with two clusters, and copies.go their laws.
 package operator

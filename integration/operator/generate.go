@@ -14,6 +14,7 @@ const (
 type plan struct {
 	Setup
 	random *rand.Rand
+	urn    []*action
 	step   Step // gets the operands
 
 	members, down, old, copied, faulty []int
@@ -30,6 +31,17 @@ func Generate(seed uint64, tiered bool) Script {
 	setup := Setup{Nodes: []int{1, 2, 3, 3, 3, 4, 4, 5}[r.IntN(8)], Released: r.IntN(6) == 0, Tiered: tiered}
 	setup.Static = setup.Nodes >= staticVoters && r.IntN(3) == 0
 	setup.Secure = !setup.Static && r.IntN(4) == 0
+	p, s := newPlan(setup, r), Script{Setup: setup}
+	for left := minActions + r.IntN(3); left > 0; {
+		s.Steps = append(s.Steps, p.next())
+		if left--; p.due || left == 0 || r.IntN(7) == 0 {
+			s.Steps = append(s.Steps, p.check())
+		}
+	}
+	return s
+}
+
+func newPlan(setup Setup, r *rand.Rand) *plan {
 	p := &plan{Setup: setup, random: r, topics: []string{"pairs"}}
 	for id := range setup.Nodes {
 		p.members = append(p.members, id+1)
@@ -38,27 +50,29 @@ func Generate(seed uint64, tiered bool) Script {
 		p.old = p.members
 	}
 	// Each history prefers some actions, so that these meet each other more often than an even choice lets them.
-	var urn []*action
 	for _, a := range actions() {
-		if a.name() == "go-back" && !setup.Released || a.tiered && !tiered {
+		if a.name() == "go-back" && !setup.Released || a.tiered && !setup.Tiered {
 			continue
 		}
-		urn = append(urn, slices.Repeat([]*action{&a}, a.weight*[]int{1, 1, 4}[r.IntN(3)])...)
+		p.urn = append(p.urn, slices.Repeat([]*action{&a}, a.weight*[]int{1, 1, 4}[r.IntN(3)])...)
 	}
-	s := Script{Setup: setup}
-	for left := minActions + r.IntN(3); left > 0; {
-		a := urn[r.IntN(len(urn))]
+	return p
+}
+
+// next draws a possible step.
+func (p *plan) next(without ...string) Step {
+	for {
+		a := p.urn[p.random.IntN(len(p.urn))]
 		p.step = Step{Action: a.name()}
-		if len(p.old) > 0 && !a.released || !a.pick(p) {
-			continue
-		}
-		s.Steps = append(s.Steps, p.step)
-		if left--; p.due || left == 0 || r.IntN(7) == 0 {
-			s.Steps = append(s.Steps, Step{Action: "check"})
-			p.down, p.faulty, p.harmed, p.due, p.storeDown = nil, nil, 0, false, false
+		if (len(p.old) == 0 || a.released) && !slices.Contains(without, a.name()) && a.pick(p) {
+			return p.step
 		}
 	}
-	return s
+}
+
+func (p *plan) check() Step {
+	p.down, p.faulty, p.harmed, p.due, p.storeDown = nil, nil, 0, false, false
+	return Step{Action: "check"}
 }
 
 // The following methods return false if an action is not possible. Then they have changed only the step.

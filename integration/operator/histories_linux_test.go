@@ -25,6 +25,7 @@ var (
 	binary   = flag.String("binary", "", "test this program instead of a new build")
 	released = flag.String("released", "", "the released program; by default it is built from the history of the repository")
 	tiered   = flag.Bool("tiered", false, "give all histories a tier, instead of each fourth")
+	mirrored = flag.Bool("mirrored", false, "give all histories a second cluster and a mirror, instead of each fifth")
 	keep     = flag.Bool("keep", false, "also keep the logs of histories that pass")
 )
 
@@ -76,6 +77,9 @@ func TestFindsReleasedFaults(t *testing.T) {
 }
 
 func generated(seed uint64) history {
+	if *mirrored || seed%5 == 0 {
+		return history{fmt.Sprint("seed-", seed), GeneratePair(seed, *tiered || seed%2 == 0)}
+	}
 	return history{fmt.Sprint("seed-", seed), Generate(seed, *tiered || seed%4 == 0)}
 }
 

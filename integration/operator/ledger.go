@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"blumfeld/integration/txncheck"
@@ -23,6 +24,7 @@ type write struct {
 	acked    bool
 	offset   int64     // of a record, or the id of a schema; -1 for a committed offset
 	excused  bool      // the operator has destroyed its last copy, or has accepted its loss
+	copied   bool      // the other cluster has acknowledged it, and this one has served it
 	uploaded bool      // then nothing excuses it
 	at       time.Time // of the acknowledgement
 }
@@ -47,14 +49,25 @@ type ledger struct {
 	mu      sync.Mutex
 	writes  []write
 	deleted [][16]byte
+	numbers *atomic.Int64 // two clusters share it; nil without a second one
 }
 
 // add notes a write before it is sent, and returns its number.
 func (l *ledger) add(w write) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.writes = append(l.writes, w)
-	return len(l.writes) - 1
+	number := len(l.writes)
+	if l.numbers != nil {
+		number = int(l.numbers.Add(1))
+	}
+	*l.entry(number) = w
+	return number
+}
+
+// entry needs the lock while the load runs. The writes of the other cluster begin as empty entries.
+func (l *ledger) entry(number int) *write {
+	l.writes = append(l.writes, make([]write, max(0, number+1-len(l.writes)))...)
+	return &l.writes[number]
 }
 
 func (l *ledger) ack(number int, offset int64, at time.Time) {
@@ -66,7 +79,7 @@ func (l *ledger) ack(number int, offset int64, at time.Time) {
 func (l *ledger) upload(number int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.writes[number].uploaded = true
+	l.entry(number).uploaded = true
 }
 
 // selected returns the numbers of some acknowledged writes.
@@ -100,7 +113,7 @@ func (l *ledger) destroyed(had, left holdings) {
 	defer l.mu.Unlock()
 	for number := range had {
 		if len(left[number]) == 0 {
-			l.writes[number].excused = true
+			l.entry(number).excused = true
 		}
 	}
 }
@@ -202,4 +215,16 @@ func split(receipts []receipt) error {
 		}
 	}
 	return nil
+}
+
+// position returns the offset of a consumer that has read the last acknowledged record of the automatic topic.
+func (l *ledger) position() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, w := range slices.Backward(l.writes) {
+		if w.acked && w.to == (txncheck.TP{Topic: automatic}) {
+			return w.offset + 1
+		}
+	}
+	return 0
 }

@@ -28,10 +28,28 @@ const (
 	schemas    = "_schemas"
 )
 
+const group, clerk = "billing", "clerk"
+
+// duty says which topics are a cluster's own. The others are copies, or have moved away.
+type duty struct {
+	standby  bool              // the other cluster has the transactions, the group, the schemas and all topics that are not promoted
+	promoted []string          // ahead of the others
+	frozen   func(string) bool // the clients of these topics are stopped for a promotion; can be nil
+}
+
+func (d duty) owns(topic string) bool {
+	return strings.HasPrefix(topic, "__") || d.standby == slices.Contains(d.promoted, topic)
+}
+
+func (d duty) writesTo(topic string) bool {
+	return d.owns(topic) && (d.frozen == nil || !d.frozen(topic))
+}
+
 // load is the clients of a history. They work in rounds, so a history costs little while it waits. Only one round runs at a time.
 type load struct {
 	ledger
 	clients
+	duty
 	step, rounds int
 	ignored      [][16]byte // the topics that read leaves out
 
@@ -46,7 +64,9 @@ type load struct {
 func (l *load) round(ctx context.Context, targets []target, limit time.Duration) (receipts []receipt, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	l.rounds++
+	if l.rounds++; l.standby && len(l.promoted) == 0 {
+		return nil, nil
+	}
 	var (
 		running sync.WaitGroup
 		mu      sync.Mutex
@@ -73,7 +93,7 @@ func (l *load) round(ctx context.Context, targets []target, limit time.Duration)
 			}
 		})
 	}
-	if members := filter(targets, func(t target) bool { return !t.outside }); len(members) > 0 {
+	if members := filter(targets, func(t target) bool { return !t.outside }); len(members) > 0 && l.writesTo(automatic) {
 		first := l.rounds % len(members)
 		members = slices.Concat(members[first:], members[:first])
 		running.Go(func() {
@@ -92,7 +112,7 @@ func (l *load) round(ctx context.Context, targets []target, limit time.Duration)
 			refused = append(refused, tp.String())
 		}
 	}
-	if slices.Sort(refused); len(refused) > 0 || len(written) == 0 {
+	if slices.Sort(refused); len(refused) > 0 || len(written) == 0 && l.writesTo(automatic) {
 		errs = append(errs, fmt.Errorf("no write to %s", cmp.Or(strings.Join(refused, ", "), "any partition")), errors.Join(causes...))
 	}
 	return receipts, errors.Join(errs...)
@@ -104,7 +124,7 @@ func (l *load) produce(ctx context.Context, name string, node *kgo.Broker) (know
 	if err != nil {
 		return nil, nil, err
 	}
-	if !slices.ContainsFunc(meta.Topics, func(t kmsg.MetadataResponseTopic) bool { return *t.Topic == automatic }) {
+	if l.writesTo(automatic) && !slices.ContainsFunc(meta.Topics, func(t kmsg.MetadataResponseTopic) bool { return *t.Topic == automatic }) {
 		create := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new(automatic)}}, AllowAutoTopicCreation: true}
 		if _, err := create.RequestWith(ctx, node); err != nil {
 			return nil, nil, err
@@ -114,7 +134,7 @@ func (l *load) produce(ctx context.Context, name string, node *kgo.Broker) (know
 	req := kmsg.ProduceRequest{Acks: -1, TimeoutMillis: int32(produceTime.Milliseconds())}
 	sent := make(map[receipt]int)
 	for _, t := range meta.Topics {
-		if strings.HasPrefix(*t.Topic, "_") || *t.Topic == transacted {
+		if strings.HasPrefix(*t.Topic, "_") || *t.Topic == transacted || !l.writesTo(*t.Topic) {
 			continue
 		}
 		topic := kmsg.ProduceRequestTopic{Topic: *t.Topic, TopicID: t.TopicID}
@@ -194,8 +214,7 @@ func (l *load) transact(ctx context.Context, cl *kgo.Client) error {
 
 // commit commits an offset as the member of a group. The member is static, so it never waits for its own old session.
 func (l *load) commit(ctx context.Context, cl *kgo.Client) error {
-	const group = "billing"
-	instance, member := new("clerk"), l.member
+	instance, member := new(clerk), l.member
 	l.member = nil
 	if member == nil {
 		subscription := kmsg.ConsumerMemberMetadata{Topics: []string{automatic}}
@@ -216,7 +235,7 @@ func (l *load) commit(ctx context.Context, cl *kgo.Client) error {
 	number := l.add(write{to: txncheck.TP{Topic: offsets}, step: l.step})
 	req := kmsg.OffsetCommitRequest{Group: group, InstanceID: instance, Generation: member.Generation, MemberID: member.MemberID,
 		Topics: []kmsg.OffsetCommitRequestTopic{{Topic: automatic,
-			Partitions: []kmsg.OffsetCommitRequestTopicPartition{{LeaderEpoch: -1, Metadata: new(value(number))}}}}}
+			Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: l.position(), LeaderEpoch: -1, Metadata: new(value(number))}}}}}
 	resp, err := req.RequestWith(ctx, cl)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)

@@ -147,6 +147,9 @@ func (w *world) options(n *node) process.Options {
 		"replica.lag.time.max.ms=6000", "blumfeld.repair.after.ms=20000", "group.initial.rebalance.delay.ms=0",
 		"log.flush.offset.checkpoint.interval.ms=1000", "log.cleaner.backoff.ms=3000", "log.cleaner.dedupe.buffer.size=2097152",
 	}
+	if w.pair != nil {
+		properties = append(properties, "blumfeld.mirror.allowed.hosts="+o.Host+"/16", "transaction.abort.timed.out.transaction.cleanup.interval.ms=2000")
+	}
 	if w.script.Setup.Static && !n.fromBucket {
 		var voters []string
 		for _, v := range w.nodes[:staticVoters] {

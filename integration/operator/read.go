@@ -37,6 +37,9 @@ func (l *load) read(ctx context.Context, targets []target) (*reading, error) {
 			return *t.Topic != schemas && !slices.Contains(l.ignored, t.TopicID)
 		}) {
 			r.topicIDs = append(r.topicIDs, base64.RawURLEncoding.EncodeToString(t.TopicID[:]))
+			if !l.owns(*t.Topic) {
+				continue
+			}
 			for _, p := range t.Partitions {
 				tp := txncheck.TP{Topic: *t.Topic, Partition: p.Partition}
 				if err := l.readPartition(ctx, r, cl.Broker(int(p.Leader)), tp, t.TopicID); err != nil {
@@ -48,6 +51,9 @@ func (l *load) read(ctx context.Context, targets []target) (*reading, error) {
 	})
 	if err != nil {
 		return nil, err
+	}
+	if l.standby {
+		return r, nil
 	}
 	return r, at.registry(func(cl *sr.Client) error {
 		all, err := cl.AllSchemas(ctx)
@@ -62,16 +68,10 @@ func (l *load) read(ctx context.Context, targets []target) (*reading, error) {
 
 func (l *load) readPartition(ctx context.Context, r *reading, leader *kgo.Broker, tp txncheck.TP, id [16]byte) error {
 	for at := int64(0); ; {
-		req, from := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-		from.Partition, from.FetchOffset, from.PartitionMaxBytes = tp.Partition, at, 1<<20
-		req.IsolationLevel, req.Topics = 1, []kmsg.FetchRequestTopic{{Topic: tp.Topic, TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{from}}}
-		resp, err := req.RequestWith(ctx, leader)
+		p, err := fetch(ctx, leader, tp, id, at, readCommitted)
 		if err != nil {
 			return err
-		} else if len(resp.Topics) == 0 {
-			return fmt.Errorf("an empty response: %v", kerr.ErrorForCode(resp.ErrorCode))
 		}
-		p := &resp.Topics[0].Partitions[0]
 		if p.ErrorCode == kerr.OffsetOutOfRange.Code && at == 0 { // the audit judges what a trim has removed
 			if at, err = earliest(ctx, leader, tp); err != nil {
 				return err
@@ -105,6 +105,21 @@ func (l *load) readPartition(ctx context.Context, r *reading, leader *kgo.Broker
 		}
 		at = next
 	}
+}
+
+const readUncommitted, readCommitted = 0, 1
+
+func fetch(ctx context.Context, leader *kgo.Broker, tp txncheck.TP, id [16]byte, at int64, isolation int8) (*kmsg.FetchResponseTopicPartition, error) {
+	req, from := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+	from.Partition, from.FetchOffset, from.PartitionMaxBytes = tp.Partition, at, 1<<20
+	req.IsolationLevel, req.Topics = isolation, []kmsg.FetchRequestTopic{{Topic: tp.Topic, TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{from}}}
+	resp, err := req.RequestWith(ctx, leader)
+	if err != nil {
+		return nil, err
+	} else if len(resp.Topics) == 0 {
+		return nil, fmt.Errorf("an empty response: %v", kerr.ErrorForCode(resp.ErrorCode))
+	}
+	return &resp.Topics[0].Partitions[0], nil
 }
 
 func earliest(ctx context.Context, leader *kgo.Broker, tp txncheck.TP) (int64, error) {

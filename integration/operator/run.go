@@ -58,6 +58,8 @@ type world struct {
 	script  Script
 	site    Site
 	journal io.Writer
+	pair    *pair  // nil without a second cluster
+	name    string // "" for the first cluster
 	ctx     context.Context
 	fail    context.CancelCauseFunc // the first failure ends all waits
 
@@ -81,19 +83,39 @@ type world struct {
 
 // Run runs a history, and tells the journal what happens.
 func Run(ctx context.Context, script Script, site Site, o Options, journal io.Writer) Result {
-	w := &world{Options: o, script: script, site: site, journal: journal, secure: script.Setup.Secure}
-	w.load.inTxn = make(map[int]txncheck.Record)
-	w.ctx, w.fail = context.WithCancelCause(ctx)
-	defer w.fail(nil)
-	w.setUp()
-	for i := 0; i < len(script.Steps) && w.ctx.Err() == nil; i++ {
-		w.load.step, w.audited = i+1, nil
-		w.take(script.Steps[i])
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	newWorld := func(script Script) *world {
+		w := &world{Options: o, script: script, site: site, journal: journal, secure: script.Setup.Secure, ctx: ctx, fail: fail}
+		w.load.inTxn = make(map[int]txncheck.Record)
+		return w
 	}
-	if w.tiering && w.audited != nil && w.ctx.Err() == nil {
-		w.settle()
+	w := newWorld(script.side(false))
+	worlds, take := []*world{w}, w.take
+	if script.paired() {
+		worlds = append(worlds, newWorld(script.side(true)))
+		take = newPair(w, worlds[1]).take
 	}
-	w.tearDown()
+	for _, w := range worlds {
+		w.setUp()
+	}
+	for i := 0; i < len(script.Steps) && ctx.Err() == nil; i++ {
+		for _, w := range worlds {
+			w.load.step, w.audited = i+1, nil
+		}
+		take(script.Steps[i])
+	}
+	for _, w := range worlds {
+		if w.tiering && w.audited != nil && !w.load.standby && ctx.Err() == nil {
+			w.settle()
+		}
+	}
+	for _, w := range worlds {
+		w.tearDown()
+	}
+	if w.pair != nil {
+		w.Result = w.pair.result()
+	}
 	if err := context.Cause(w.ctx); err != nil {
 		w.Failure = fmt.Sprintf("step %d: %v", w.load.step, err)
 		w.logf("%s", w.Failure)
@@ -127,6 +149,9 @@ func (w *world) setUp() {
 		if s := w.status(); !s.Well || setup.Nodes >= 3 && len(s.Controllers) < 3 {
 			return fmt.Errorf("the new cluster is not complete: %v", s)
 		}
+		if w.load.standby {
+			return nil
+		}
 		return w.ask("topic", "create", "--if-not-exists", automatic, transacted+":2", fmt.Sprintf("pairs:%d:%d,flush.messages=1", setup.Nodes, min(setup.Nodes, 2)),
 			compacted+",cleanup.policy=compact,segment.ms=3000,min.cleanable.dirty.ratio=0.01")
 	}))
@@ -149,20 +174,7 @@ func (w *world) take(step Step) {
 	case a.pick == nil: // a check has rounds of its own
 		err = a.do(w, step.Topic, nodes)
 	default:
-		acting, done := context.WithCancel(w.ctx)
-		writing, giveUp := context.WithCancel(w.ctx)
-		defer giveUp()
-		var clients sync.WaitGroup
-		targets := w.targets()
-		clients.Go(func() {
-			for more := true; more; more = pause(acting, time.Second) {
-				_, _ = w.load.round(writing, targets, shortRound) // the ledger has what counts
-			}
-		})
-		err = a.do(w, step.Topic, nodes)
-		done()
-		defer time.AfterFunc(shortRound/8, giveUp).Stop() // new clients find the way faster
-		clients.Wait()
+		w.underLoad(func() { err = a.do(w, step.Topic, nodes) })
 		w.receipts = nil
 		w.restartClones()
 		for began := time.Now(); time.Since(began) < a.lasts && pause(w.ctx, max(a.lasts/8, time.Second)); {
@@ -172,6 +184,27 @@ func (w *world) take(step Step) {
 			_ = w.retry(shortRound*5/4, func() error { return w.round(shortRound) })
 		}
 	}
+	w.note(step, err)
+}
+
+func (w *world) underLoad(act func()) {
+	acting, done := context.WithCancel(w.ctx)
+	writing, giveUp := context.WithCancel(w.ctx)
+	defer giveUp()
+	var clients sync.WaitGroup
+	targets := w.targets()
+	clients.Go(func() {
+		for more := true; more; more = pause(acting, time.Second) {
+			_, _ = w.load.round(writing, targets, shortRound) // the ledger has what counts
+		}
+	})
+	act()
+	done()
+	defer time.AfterFunc(shortRound/8, giveUp).Stop() // new clients find the way faster
+	clients.Wait()
+}
+
+func (w *world) note(step Step, err error) {
 	if err != nil {
 		w.logf("refused: %v", err)
 		w.Refused = append(w.Refused, step.Action)
@@ -210,7 +243,7 @@ func (w *world) must(err error) {
 }
 
 func (w *world) logf(format string, args ...any) {
-	fmt.Fprintln(w.journal, time.Now().Format("15:04:05.000"), strings.ReplaceAll(fmt.Sprintf(format, args...), w.Dir+"/", ""))
+	fmt.Fprintln(w.journal, time.Now().Format("15:04:05.000")+w.name, strings.ReplaceAll(fmt.Sprintf(format, args...), w.Dir+"/", ""))
 }
 
 // retry calls f until it succeeds or the time is over. Its pauses are longer than those of wait.For, because f may start a process.

@@ -11,8 +11,9 @@ import (
 
 // Script is a history. Its text has the setup in the first line, and one step in each further line. # begins a comment.
 type Script struct {
-	Setup Setup
-	Steps []Step
+	Setup  Setup
+	Second Setup // of the cluster to which the first one moves; zero if there is none
+	Steps  []Step
 }
 
 // Setup is the cluster with which a history begins.
@@ -31,6 +32,7 @@ type Step struct {
 	Action string
 	Topic  string
 	Nodes  []int
+	Second bool // it happens to the second cluster
 }
 
 func (s Setup) String() string {
@@ -53,11 +55,31 @@ func (s Setup) String() string {
 }
 
 func (s Step) String() string {
+	if s.Second {
+		s.Action = "second " + s.Action
+	}
 	return strings.Join(strings.Fields(s.Action+" "+s.Topic+" "+list(s.Nodes, " ")), " ")
 }
 
+func (s Script) paired() bool { return s.Second.Nodes > 0 }
+
+func (s Script) setups() string {
+	if s.paired() {
+		return fmt.Sprint(s.Setup, " and ", s.Second)
+	}
+	return s.Setup.String()
+}
+
+// side returns the part of the script that is about one of the clusters.
+func (s Script) side(second bool) Script {
+	if second {
+		s.Setup = s.Second
+	}
+	return Script{Setup: s.Setup, Steps: filter(s.Steps, func(step Step) bool { return step.Second == second })}
+}
+
 func (s Script) String() string {
-	text := fmt.Sprintln("setup", s.Setup)
+	text := fmt.Sprintln("setup", s.setups())
 	for _, step := range s.Steps {
 		text += fmt.Sprintln(step)
 	}
@@ -77,11 +99,16 @@ func Parse(text string) (s Script, err error) {
 		switch words := strings.Fields(line); {
 		case len(words) == 0:
 		case s.Setup.Nodes == 0:
-			s.Setup, err = parseSetup(words)
+			first, second, paired := strings.Cut(strings.Join(words, " "), " and ")
+			if s.Setup, err = parseSetup(strings.Fields(first)); err == nil && paired {
+				s.Second, err = parseSetup(strings.Fields("setup " + second))
+			}
 		default:
 			var step Step
 			step, err = parseStep(words)
-			if a, _ := actionOf(step.Action); a.tiered && !s.Setup.Tiered {
+			if a, _ := actionOf(step.Action); (step.Second || a.both != nil) && !s.paired() {
+				err = errors.New("the setup has no second cluster")
+			} else if a.tiered && !s.side(step.Second).Setup.Tiered {
 				err = errors.New("the setup is not tiered")
 			}
 			s.Steps = append(s.Steps, step)
@@ -106,7 +133,11 @@ func parseSetup(words []string) (Setup, error) {
 }
 
 func parseStep(words []string) (Step, error) {
-	step, operands := Step{Action: words[0]}, words[1:]
+	second := words[0] == "second" && len(words) > 1
+	if second {
+		words = words[1:]
+	}
+	step, operands := Step{Action: words[0], Second: second}, words[1:]
 	a, ok := actionOf(step.Action)
 	if !ok {
 		return step, fmt.Errorf("unknown action %q", step.Action)

@@ -34,7 +34,7 @@ func TestGeneratedScripts(t *testing.T) {
 
 func TestParse(t *testing.T) {
 	got, err := Parse("# edited\n\nsetup joined 2 secure\n  move red 2  1 # why\ncheck")
-	want := Script{Setup{Nodes: 2, Secure: true}, []Step{{"move", "red", []int{2, 1}}, {Action: "check"}}}
+	want := Script{Setup: Setup{Nodes: 2, Secure: true}, Steps: []Step{{"move", "red", []int{2, 1}, false}, {Action: "check"}}}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, %v", got, err)
 	}
@@ -44,6 +44,7 @@ func TestParse(t *testing.T) {
 		"setup properties 3 secure":  "line 1: want setup",
 		"setup joined 3\n\nfly 1":    `line 3: unknown action "fly"`,
 		"setup joined 3\nlose-all 1": "line 2: the setup is not tiered",
+		"setup joined 3\nmirror":     "no second cluster",
 		"setup joined 3\nstop":       "want stop NODE...",
 		"setup joined 3\nhang 0":     "want hang NODE",
 		"setup joined 3\ncut-to 1":   "want cut-to NODE NODE...",
@@ -51,6 +52,27 @@ func TestParse(t *testing.T) {
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %s", text, err, want)
+		}
+	}
+}
+
+func TestGeneratedPairs(t *testing.T) {
+	used := map[string]int{}
+	for seed := range uint64(200) {
+		s := GeneratePair(seed, seed%2 == 1)
+		if again, err := Parse(s.String()); err != nil || !reflect.DeepEqual(again, s) {
+			t.Fatalf("seed %d:\n%vis replayed as\n%v%v", seed, s, again, err)
+		}
+		if len(s.Without("promote", "force").Steps) == len(s.Steps) || s.Steps[len(s.Steps)-1].Action != "check" {
+			t.Fatalf("seed %d has no promotion, or does not end with a check:\n%v", seed, s)
+		}
+		for _, step := range s.Steps {
+			used[step.Action]++
+		}
+	}
+	for _, a := range mirrorActions() {
+		if used[a.name()] < 20 {
+			t.Errorf("200 histories have %s only %d times", a.name(), used[a.name()])
 		}
 	}
 }

@@ -13,8 +13,9 @@ type status struct {
 	Brokers, Controllers []struct{ ID int }
 	Problems, Notes      []finding
 
-	text   string
-	silent error // why there is no output
+	mirrors []finding // taken from Problems, because they need a look at both clusters
+	text    string
+	silent  error // why there is no output
 }
 
 type finding struct {
@@ -39,6 +40,11 @@ func (w *world) status() (s status) {
 		s.silent = fmt.Errorf("no status: %v", err)
 	}
 	w.logf("status: %v", s)
+	aboutMirror := func(f finding) bool { return strings.HasPrefix(f.Kind, "mirror_") }
+	if s.mirrors = filter(s.Problems, aboutMirror); len(s.mirrors) > 0 {
+		s.Problems = slices.DeleteFunc(s.Problems, aboutMirror)
+		s.Well = len(s.Problems) == 0
+	}
 	return s
 }
 

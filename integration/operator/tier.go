@@ -149,7 +149,7 @@ func (w *world) drillFromBucket(n *node) error {
 }
 
 func (w *world) readDrill(c *node) {
-	reader := load{ignored: w.load.deleted}
+	reader := load{ignored: w.load.deleted, duty: w.load.duty}
 	defer reader.close()
 	w.must(w.retry(wait.Limit, func() error {
 		r, err := reader.read(w.ctx, []target{w.target(c)})
