@@ -183,11 +183,7 @@ func (p *pair) settleStrays(copies logs, chosen func(string) bool) error {
 	topics := func(topic string) bool { return chosen(topic) && !w.load.owns(topic) }
 	var strays []stray
 	out, err := w.query("cluster", "strays", "--json")
-	for in := json.NewDecoder(strings.NewReader(out)); err == nil && in.More(); {
-		strays = append(strays, stray{})
-		err = in.Decode(&strays[len(strays)-1])
-	}
-	if err != nil {
+	if err := cmp.Or(err, json.Unmarshal([]byte(out), &strays)); err != nil {
 		return err
 	}
 	named := func(folder string) bool {
