@@ -38,16 +38,40 @@ func (s *Service) createTopic(ctx context.Context) error {
 	c := s.o.Controller
 	results, rev := c.CreateTopics(ctx, []controller.NewTopic{{
 		Name: metadata.SchemasTopic, Partitions: 1, ReplicationFactor: config.OffsetsTopicReplicationFactor.Of(s.o.Values), FactorIsDefault: true,
-		Configs: map[string]string{
-			config.TopicCleanupPolicy.Name():               "compact",
-			config.TopicUncleanLeaderElectionEnable.Name(): "false",
-			config.TopicMaxMessageBytes.Name():             fmt.Sprint(maxBatch),
-			config.TopicFlushMessages.Name():               "1", // a lost schema makes records unreadable, and registrations are rare
-			config.TopicSchemaRegistryOwner.Name():         c.Image().ClusterID(),
-		},
+		Configs: ownConfigs(c.Image()),
 	}}, false)
 	if err := results[0].Err; err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return fmt.Errorf("cannot create the topic %s: %w", metadata.SchemasTopic, err)
 	}
 	return s.o.Set.Await(ctx, rev)
+}
+
+func ownConfigs(image *metadata.Image) map[string]string {
+	return map[string]string{
+		config.TopicCleanupPolicy.Name():               "compact",
+		config.TopicUncleanLeaderElectionEnable.Name(): "false",
+		config.TopicMaxMessageBytes.Name():             fmt.Sprint(maxBatch),
+		config.TopicFlushMessages.Name():               "1", // a lost schema makes records unreadable, and registrations are rare
+		config.TopicSchemaRegistryOwner.Name():         image.ClusterID(),
+	}
+}
+
+// Adopt makes the topic of a mirror this registry's own. It stays read-only until it is promoted.
+func (s *Service) Adopt(ctx context.Context) error {
+	change := controller.ConfigChange{Resource: metadata.ConfigResource{Type: metadata.ResourceTopic, Name: metadata.SchemasTopic}}
+	for key, value := range ownConfigs(s.o.Controller.Image()) {
+		change.Ops = append(change.Ops, controller.ConfigOp{Key: key, Value: value})
+	}
+	if errs, _ := s.o.Controller.AlterConfigs(ctx, []controller.ConfigChange{change}, false); errs[0] != nil {
+		return fmt.Errorf("cannot adopt the topic %s: %w", metadata.SchemasTopic, errs[0])
+	}
+	return nil
+}
+
+// CheckWritable returns why the registry takes no schemas, or nil.
+func (s *Service) CheckWritable() error {
+	if refusal := notWritable(s.o.Values, s.o.Controller.Image()); refusal != "" {
+		return errors.New(refusal)
+	}
+	return nil
 }

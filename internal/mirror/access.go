@@ -11,9 +11,8 @@ import (
 
 // AccessSettings is the part of a Spec about ACLs and schemas.
 type AccessSettings struct {
-	Registry string `json:"from_registry,omitempty"` // the URL from which schemas are copied, instead of the topic _schemas
-	// SchemasTopic is the plan's decision that the source's _schemas is copied, whichever topics are chosen.
-	SchemasTopic bool `json:"schemas_topic,omitempty"`
+	Registry  string `json:"from_registry,omitempty"` // the URL from which schemas are copied, instead of the topic _schemas
+	NoSchemas string `json:"no_schemas,omitempty"`    // why the plan has left out _schemas, which otherwise comes with any topics
 }
 
 // ACLs says which of the source's ACLs a mirror copies.

@@ -38,8 +38,16 @@ type Copy[S any] struct {
 
 	behind atomic.Pointer[time.Time] // when a round has failed or was slow, unless a later one has succeeded
 
-	draft *draft[S] // only the rounds use it
+	// Only the rounds use these fields.
+	draft    *draft[S]
+	applied  int   // bytes since the state was empty
+	tooLarge int64 // the Term.History of a log above maxMirrored
 }
+
+// maxMirrored bounds the memory that the source of a mirror can take.
+const maxMirrored = 512 << 20
+
+var errTooLarge = errors.New("the topic comes from a mirror, and has more than 512 MiB of records")
 
 // draft is a new state that is not complete. A round that fails leaves it to the next one, so a long load never begins again.
 type draft[S any] struct {
@@ -207,17 +215,28 @@ func (c *Copy[S]) readToEnd() error {
 	if err != nil {
 		return err
 	}
+	if term.History != 0 && term.History == c.tooLarge {
+		return errTooLarge
+	}
 	for more := true; more; {
 		page, err := c.journal.Read(c.ctx, term, at)
 		if err != nil {
 			return err
 		}
 		if page.Anew {
-			state = c.empty()
+			state, c.applied = c.empty(), 0
 			c.draft = &draft[S]{state: state}
 		}
 		at, more = page.Next, page.More
-		if err = page.Each(func(r batch.Record) { c.apply(state, r) }); err != nil {
+		err = page.each(func(r batch.Record) error {
+			if c.applied += len(r.Key) + len(r.Value); term.History != 0 && c.applied > maxMirrored {
+				c.tooLarge, c.draft = term.History, nil
+				return errTooLarge
+			}
+			c.apply(state, r)
+			return nil
+		})
+		if err != nil {
 			at = Position{} // the state has a part of the page
 		}
 		if c.draft != nil {

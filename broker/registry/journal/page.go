@@ -31,6 +31,10 @@ type Page struct {
 
 // Each calls `use` for each record. Its bytes are valid only during the call.
 func (p Page) Each(use func(batch.Record)) error {
+	return p.each(func(r batch.Record) error { use(r); return nil })
+}
+
+func (p Page) each(use func(batch.Record) error) error {
 	for rest := p.Batches; len(rest) > 0; {
 		b, next, err := batch.Next(rest)
 		if err == nil {
@@ -40,10 +44,12 @@ func (p Page) Each(use func(batch.Record)) error {
 			return err
 		}
 		for r, err := range b.Records() {
+			if err == nil {
+				err = use(r)
+			}
 			if err != nil {
 				return err
 			}
-			use(r)
 		}
 		rest = next
 	}
