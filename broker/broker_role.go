@@ -48,7 +48,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	n.addTier(deps, live)
 	n.addSteward(deps, live)
 	n.reportTier(deps)
-	n.addMirrors(deps, live)
+	n.addMirrors(deps, live, brokers, schemas)
 	n.reportMirrors(deps)
 	mender := n.addMender(deps, live)
 	n.certificates.Apply(live.Apply(n.controller.Image())) // the pages must know which listeners ask for certificates

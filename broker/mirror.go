@@ -6,6 +6,10 @@ import (
 	"blumfeld/broker/api"
 	"blumfeld/broker/config"
 	"blumfeld/broker/internal/mirrors"
+	"blumfeld/broker/internal/mirrors/access"
+	"blumfeld/broker/internal/mirrors/schemas"
+	"blumfeld/broker/peer"
+	"blumfeld/broker/registry"
 	"blumfeld/broker/settings"
 	"blumfeld/internal/mirror"
 	"blumfeld/internal/mirror/copier"
@@ -13,17 +17,22 @@ import (
 )
 
 // addMirrors serves the calls about mirrors. Nothing runs until the cluster has one.
-func (n *node) addMirrors(deps *api.Deps, live *settings.Live) {
+func (n *node) addMirrors(deps *api.Deps, live *settings.Live, brokers *peer.Brokers, service *registry.Service) {
 	dialer := source.Dialer{Network: n.Network, Allowed: config.MirrorAllowedHosts.Of(n.Values), Self: n.controller.Image().ClusterID()}
 	n.copier = copier.New(copier.Options{
 		NodeID: deps.NodeID, Set: deps.Partitions, Controller: n.controller, DeleteTiered: n.keeper.DeleteRecords, Logger: n.Logger,
 		Open: func(spec mirror.Spec, login []byte) (copier.Source, error) { return dialer.Open(spec, login) },
 	})
 	n.parts.push(n.copier.Stop)
+	acls := &access.Keeper{
+		NodeID: deps.NodeID, Policy: deps.Policy, Controller: n.controller, Store: n.store, Open: dialer.Open,
+		Groups: deps.Groups, Txns: deps.Txns, PartitionOf: api.CoordinatorPartition, Brokers: brokers,
+	}
+	maps.Copy(deps.Operations, acls.Operations())
 	n.mirrors = mirrors.New(mirrors.Options{
 		NodeID: deps.NodeID, Values: live.Current, Controller: n.controller, Store: n.store, Set: deps.Partitions, Connect: n.cluster.Peers().Broker,
 		Open: dialer.Open, Progress: n.copier.Progress, Logger: n.Logger,
-		Steps: []mirrors.Step{n.mirrorGroups(deps)},
+		Steps: []mirrors.Step{acls.Step(), schemas.Step(n.Values, service), n.mirrorGroups(deps)},
 	})
 	n.parts.push(n.mirrors.Stop)
 	maps.Copy(deps.Operations, n.mirrors.Operations())

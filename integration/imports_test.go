@@ -21,7 +21,7 @@ var allowed = map[string][]string{
 	"":                         {"cli"},
 	"cli":                      {"cli/internal/mirrors", "cli/internal/checkup", "broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/internal/clientfile", "cli/internal/faults", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/units", "internal/version", "logstore/vfs", "security/jaas"}, // cli opens the store for the broker. A temporary broker never syncs its files
 	"cli/container":            {"broker/config", "broker/kafkadir", "security/certs", "security/jaas", "security/sasl"},                                                                                                                                                                                                                                                                                                                                                                                         // kafkadir reads the node id of existing data
-	"broker":                   {"broker/internal/mirrors", "broker/internal/mirrors/groups", "internal/mirror", "internal/mirror/copier", "internal/mirror/source", "broker/internal/steward", "internal/bucket", "internal/bucket/folder", "internal/bucket/s3", "internal/tier/keeper", "internal/tier/reader", "broker/internal/reset", "internal/fault", "broker/internal/faults", "broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/mend", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota"},
+	"broker":                   {"broker/internal/mirrors/access", "broker/internal/mirrors/schemas", "broker/internal/mirrors", "broker/internal/mirrors/groups", "internal/mirror", "internal/mirror/copier", "internal/mirror/source", "broker/internal/steward", "internal/bucket", "internal/bucket/folder", "internal/bucket/s3", "internal/tier/keeper", "internal/tier/reader", "broker/internal/reset", "internal/fault", "broker/internal/faults", "broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/mend", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota"},
 	"compat/security":          {"compat/broker", "compat/kafka", "compat/report", "integration/process"},
 	"cli/secure":               {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "internal/atomicfile", "logstore/vfs", "security/certs", "security/jaas", "security/sasl"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
 	"cli/access":               {"admin", "cli/call", "cli/internal/clientfile", "cli/terminal", "internal/units", "security/acl"},
@@ -46,7 +46,7 @@ var allowed = map[string][]string{
 	"internal/bucket":          {},
 	"internal/bucket/folder":   {"internal/atomicfile", "internal/bucket"},
 	"internal/bucket/s3":       {"internal/bucket"},
-	"internal/mirror":          {},
+	"internal/mirror":          {"security/acl"},
 	"internal/clientconfig":    {"broker/config", "security/certs"},
 	"internal/mirror/source":   {"broker/config", "broker/network", "internal/clientconfig", "internal/mirror", "protocol", "security/certs", "security/jaas", "security/login", "security/oauth", "security/sasl"},
 	"internal/mirror/copier":   {"broker/replica", "controller", "controller/metadata", "internal/mirror", "protocol/batch"},
@@ -257,8 +257,13 @@ var allowed = map[string][]string{
 	"cli/internal/checkup":     {"admin", "cli/call", "cli/terminal", "internal/doctor", "internal/doctor/examine", "internal/verdict"},
 
 	// verdict judges the facts that admin reads. survey adds what each broker finds in its selfcheck.
-	"internal/verdict/survey":   {"internal/grouphistory", "admin", "internal/private", "internal/verdict"},
-	"broker/internal/strays":    {"broker/internal/steward", "broker/peer", "broker/replica", "controller/metadata", "internal/private", "internal/verdict", "logstore", "protocol/batch", "security/acl"},
+	"internal/verdict/survey": {"internal/grouphistory", "admin", "internal/private", "internal/verdict"},
+	"broker/internal/strays":  {"broker/internal/steward", "broker/peer", "broker/replica", "controller/metadata", "internal/private", "internal/verdict", "logstore", "protocol/batch", "security/acl"},
+
+	"internal/mirror/fence":           {"admin", "internal/mirror", "internal/private", "security/acl"},
+	"broker/internal/mirrors/access":  {"broker/internal/mirrors", "broker/peer", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "internal/mirror", "internal/mirror/source", "internal/private", "security/acl"},
+	"broker/internal/mirrors/schemas": {"broker/config", "broker/internal/mirrors", "broker/registry", "controller/metadata", "internal/mirror", "internal/mirror/source", "schema/registry"},
+
 	"broker/internal/selfcheck": {"internal/mirror", "broker/internal/steward", "internal/bucket", "internal/tier", "internal/tier/keeper", "internal/tier/reader", "admin", "broker/config", "broker/replica", "controller", "controller/metadata", "internal/private", "internal/verdict", "security/acl"},
 	"internal/verdict":          {"admin"},
 
@@ -347,7 +352,7 @@ var allowedInTests = map[string][]string{
 	"broker/config":  {"integration/script"}, // a test holds docs/properties.md
 	"broker/metrics": {"integration/script"}, // a test holds docs/metrics.md
 
-	"integration/cluster/bubble": {"internal/mirror", "admin", "cli", "cli/call", "cli/terminal", "internal/fault", "broker/health", "broker/join", "broker/peer", "controller/metadata", "integration/members", "integration/rawclient", "internal/atomicfile", "internal/private", "broker/replica", "internal/listoffsets", "internal/tier", "internal/verdict", "internal/verdict/survey", "internal/version", "protocol", "protocol/batch", "security/certs"},
+	"integration/cluster/bubble": {"internal/mirror/fence", "internal/mirror/source", "security/acl", "internal/mirror", "admin", "cli", "cli/call", "cli/terminal", "internal/fault", "broker/health", "broker/join", "broker/peer", "controller/metadata", "integration/members", "integration/rawclient", "internal/atomicfile", "internal/private", "broker/replica", "internal/listoffsets", "internal/tier", "internal/verdict", "internal/verdict/survey", "internal/version", "protocol", "protocol/batch", "security/certs"},
 	"integration/secure":         {"broker/console", "integration/cluster", "integration/cluster/bubble", "integration/rawclient", "protocol", "security/certs"},
 	"integration/commands":       {"admin", "cli", "cli/call", "cli/kafkatools", "cli/terminal", "integration/cluster", "integration/cluster/bubble", "integration/kafkatest", "integration/process", "internal/doctor", "internal/doctor/examine", "internal/verdict", "logstore/vfs", "protocol/batch", "security/certs"}, // a hanging transaction needs a batch that no client would send
 

@@ -42,6 +42,10 @@ func operations() map[private.Op]operation {
 		private.ResyncMirror:   {0, 0, changesMirrors},
 		private.PromoteMirror:  {0, 0, changesMirrors},
 		private.DeleteMirror:   {0, 0, changesMirrors},
+		private.MirrorFence:    {0, 0, changesMirrors},
+		private.MirrorACLs:     {0, 0, describesCluster}, // the handler checks a confirmation
+		private.MirrorNames:    {0, 0, fromFollower},
+		private.ImportSchemas:  {0, 0, fromFollower},
 		private.ListMirrors:    {0, 0, describesCluster},
 		private.DescribeMirror: {0, 0, describesCluster},
 		private.MirrorOffsets:  {0, 0, fromFollower},

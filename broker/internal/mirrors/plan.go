@@ -44,6 +44,7 @@ func (m *Manager) fillPlan(ctx context.Context, j *Job, s *survey, plan *mirror.
 		p.problems = slices.Concat(p.problems, j.checkNames(ctx, s), j.checkReading(ctx, s))
 		p.measure(ctx)
 		p.checkTopics(ctx)
+		plan.Problems, p.problems = p.problems, nil // for the steps to see
 		for _, step := range m.steps(j) {
 			if step.Plan != nil {
 				if err := step.Plan(ctx, j, plan); err != nil {
@@ -55,7 +56,7 @@ func (m *Manager) fillPlan(ctx context.Context, j *Job, s *survey, plan *mirror.
 	if plan.Exists {
 		plan.Spec = j.Spec
 	}
-	plan.Problems, plan.Warnings = append(p.problems, plan.Problems...).short(), append(p.warnings, plan.Warnings...).short()
+	plan.Problems, plan.Warnings = append(notes(plan.Problems), p.problems...).short(), append(p.warnings, plan.Warnings...).short()
 }
 
 // probing is the argument of private.ProbeMirror.

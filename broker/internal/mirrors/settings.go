@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"net"
+	"net/url"
 	"path"
 	"slices"
 	"strings"
@@ -36,6 +37,9 @@ func checkSpec(s mirror.Spec, login []byte) error {
 		if host, _, err := net.SplitHostPort(address); err != nil || host == "" || strings.ContainsFunc(address, func(r rune) bool { return r <= ' ' || r > '~' || r == '@' }) {
 			return invalid("an address of the source does not have the form HOST:PORT")
 		}
+	}
+	if u, err := url.Parse(s.Registry); s.Registry != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.ContainsAny(s.Registry, "@?#")) {
+		return invalid("the URL of a registry has the form http[s]://HOST[:PORT][/PATH]; its password belongs in basic.auth.user.info")
 	}
 	for key, value := range s.Configs {
 		if err := config.ValidateTopic(key, value); err != nil {

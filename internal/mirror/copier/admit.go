@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"blumfeld/controller/metadata"
 	"blumfeld/internal/mirror"
 )
 
@@ -30,6 +31,9 @@ func (n *lane) admit(ctx context.Context, cursors []*cursor) {
 	}
 	for _, c := range cursors {
 		at := c.place()
+		if at.topic == metadata.SchemasTopic { // new records can have the oldest schema
+			since[at] = starts[at]
+		}
 		err := cmp.Or(starts[at].err, ends[at].err, epochs[at].err, since[at].err, c.p.CheckLeader(c.epoch))
 		if err == nil {
 			c.learn(func(k *knowledge) { k.start, k.end = starts[at].offset, ends[at].offset })
