@@ -55,7 +55,7 @@ func (p *mirrorPair) matches(what, text string, patterns []string) {
 	}
 }
 
-func (p *mirrorPair) page(path string, patterns ...string) {
+func (p *mirrorPair) page(path string, patterns ...string) string {
 	p.t.Helper()
 	client := http.Client{Transport: &http.Transport{DialContext: p.dst.machines.Dial, DisableKeepAlives: true}}
 	response, err := client.Get("http://user:" + url.PathEscape(ConsolePassword) + "@" + p.dst.Brokers()[0] + path)
@@ -64,6 +64,7 @@ func (p *mirrorPair) page(path string, patterns ...string) {
 	body, err := io.ReadAll(response.Body)
 	p.dst.Check(err)
 	p.matches(path, string(body), patterns)
+	return string(body)
 }
 
 func (p *mirrorPair) clientFile(text string) string {
