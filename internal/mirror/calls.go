@@ -21,6 +21,9 @@ type Change struct {
 	Rate     *int64   `json:"rate,omitempty"`
 	From     []string `json:"from,omitempty"` // needs NewLogin if the mirror has a login
 	NewLogin bool     `json:"new_login,omitempty"`
+	// These patterns are added. A topic that is copied already stays in the mirror.
+	Exclude     Patterns `json:"exclude,omitempty"`
+	FollowStart Patterns `json:"follow_start,omitempty"`
 }
 
 // Resync copies the stopped partitions anew, or else all partitions of the named topics.

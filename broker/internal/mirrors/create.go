@@ -96,11 +96,16 @@ func (m *Manager) draft(ctx context.Context, spec mirror.Spec, login []byte) (*J
 		return nil, invalid("a cluster can have at most %d mirrors", maxMirrors)
 	case old == nil:
 		return &Job{Spec: spec, Login: login, Image: image}, nil
-	case slices.Equal(old.Spec.From, spec.From) && slices.Equal(old.Spec.Topics, spec.Topics) && slices.Equal(old.Spec.Exclude, spec.Exclude) &&
-		old.Spec.Registry == spec.Registry && (old.Spec.Since > 0) == (spec.Since > 0):
+	case bytes.Equal(essence(old.Spec), essence(spec)):
 		return old, nil
 	}
-	return nil, invalid("the mirror %s exists, with another source or other topics", spec.Name)
+	return nil, invalid("the mirror %s exists, with another source, other topics or other settings", spec.Name)
+}
+
+// essence returns what a repeated creation must not change. A start time such as "an hour ago" differs each time.
+func essence(s mirror.Spec) []byte {
+	return encode([]any{s.From, union(s.Topics, nil), union(s.Exclude, nil), union(s.FollowStart, nil), s.Since > 0, s.Registry, s.GroupSettings,
+		mirror.Spec{Configs: s.Configs, ReplicationFactor: s.ReplicationFactor}})
 }
 
 func (m *Manager) store(ctx context.Context, j *Job) error {

@@ -306,7 +306,7 @@ func (p *planner) checkTopics(ctx context.Context) {
 // checkCleaning warns if the source can remove records faster than they are copied.
 func (p *planner) checkCleaning(topic string, theirs []sourceConfig) {
 	if strings.HasSuffix(topic, "-repartition") && !p.Spec.FollowStart.Match(topic) {
-		p.warnings.add("repartition", topic, "Add --follow-start '*-repartition'.",
+		p.warnings.add("repartition", topic, "Give --follow-start '*-repartition' to `mirror create` or `mirror alter`.",
 			"Kafka Streams deletes these records when it has read them: the copy would grow without end, and stop if it falls behind")
 	}
 	configs, _ := configurer{}.wish(topic, theirs)

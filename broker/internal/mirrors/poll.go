@@ -110,7 +110,7 @@ func (m *Manager) Known(name string) (problems []mirror.Note, since time.Time) {
 	if last == nil || err != nil {
 		return nil, since
 	}
-	grown := slices.DeleteFunc(slices.Concat(j.growth(last.Heard.Ends), last.Warnings), func(n mirror.Note) bool { return n.Kind != kindGrew })
+	grown := slices.DeleteFunc(j.warnings(last), func(n mirror.Note) bool { return n.Kind != kindGrew })
 	return append(j.problems(last), grown...).short(), last.failingSince
 }
 
@@ -254,6 +254,9 @@ func (p *poller) look(ctx context.Context, j *Job) (err error) {
 			for n, end := range ends[name] {
 				if end < 0 {
 					ends[name][n] = p.now.Heard.Ends.at(Place{name, int32(n)})
+					if here.Mirrored() { // a forced promotion must not take an old end for a recent one
+						asked = cmp.Or(p.now.Heard.Contact, asked)
+					}
 				}
 			}
 		}

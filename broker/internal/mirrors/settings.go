@@ -124,12 +124,17 @@ func (j *Job) alter(c mirror.Change, login []byte) error {
 	if len(c.From) > 0 {
 		s.From = c.From
 	}
+	s.Exclude, s.FollowStart = union(s.Exclude, c.Exclude), union(s.FollowStart, c.FollowStart)
 	if c.NewLogin {
 		j.Login, s.HasLogin = login, len(login) > 0
 	} else if s.HasLogin && !slices.Equal(s.From, old.From) {
 		return invalid("the stored login is not sent to another address; give it again with --from-config")
 	}
 	return checkSpec(*s, j.Login)
+}
+
+func union(a, b mirror.Patterns) mirror.Patterns {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
 // delete removes no record.

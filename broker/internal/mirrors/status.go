@@ -133,7 +133,7 @@ func (j *Job) status(progress map[Place]mirror.Progress, last *polled) mirror.St
 	} else if s.State == mirror.Copying && s.Unknown == 0 && last.Gain > 0 {
 		s.SecondsLeft = int64(min(math.Ceil(float64(s.Lag)/last.Gain), math.MaxInt32))
 	}
-	s.Problems, s.Warnings = problems.short(), slices.Concat(j.growth(last.Heard.Ends), last.Warnings, s.Warnings).short()
+	s.Problems, s.Warnings = problems.short(), append(j.warnings(last), s.Warnings...).short()
 	return s
 }
 
@@ -150,6 +150,13 @@ func (j *Job) problems(last *polled) (all notes) {
 		return all
 	}
 	return slices.DeleteFunc(slices.Concat(last.Problems, last.Failures), func(n mirror.Note) bool { return n.Kind == kindExists && j.owns(j.here(n.Topic)) })
+}
+
+// warnings returns those of a poll, unless a resync has answered them.
+func (j *Job) warnings(last *polled) notes {
+	return slices.DeleteFunc(append(j.growth(last.Heard.Ends), last.Warnings...), func(n mirror.Note) bool {
+		return (n.Kind == "deleted" || n.Kind == kindGrew) && j.count(j.here(n.Topic), (*metadata.Copy).Foreign) > 0
+	})
 }
 
 func (j *Job) stopNote(at Place, p mirror.PartitionStatus) mirror.Note {

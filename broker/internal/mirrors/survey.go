@@ -50,7 +50,7 @@ func (m *Manager) survey(ctx context.Context, j *Job) (*survey, error) {
 		return nil, err
 	}
 	return readSurvey(j.Source, out, func(topic string, internal bool) bool {
-		return m.takes(j.Spec, topic, internal) || j.count(j.here(topic), anyPhase) > 0
+		return j.count(j.here(topic), anyPhase) > 0 || m.takes(j.Spec, topic, internal)
 	})
 }
 

@@ -89,7 +89,7 @@ func (y *synced) sort(ctx context.Context, j *Job, s *survey) (fresh, followed [
 		case cycles[name].Kind != "":
 			y.problems = append(y.problems, cycles[name])
 		case here != nil:
-			y.problems.add(kindExists, name, j.command("resync", name)+" replaces it, and keeps its logs as strays.",
+			y.problems.add(kindExists, name, j.command("resync", name)+" replaces it, and keeps its logs as strays. "+j.command("alter", "--exclude", name)+" leaves it out.",
 				"the source's topic is not copied, because this cluster has one of that name")
 		default:
 			fresh = append(fresh, name)
