@@ -163,3 +163,22 @@ func TestMirrorAndShareGroups(t *testing.T) {
 		p.valuesAt(p.dst, "dlq.a", 1)
 	})
 }
+
+func TestMirrorNamesAForbiddenGroup(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startMirrorPair(t, 1, 1, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true")
+		p.topic("a", 1, 5)
+		p.commitAt(p.src, "open", "a", 1)
+		p.commitAt(p.src, "secret", "a", 2)
+		rule := kadm.NewACLs().Groups("secret").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:other").Operations(kadm.OpRead)
+		_, err := kadm.NewClient(p.src.Admin).CreateACLs(t.Context(), rule)
+		p.src.Check(err)
+		plan := p.create(mirror.Spec{Topics: mirror.Patterns{"a"}, GroupSettings: mirror.GroupSettings{Groups: mirror.Patterns{"open", "secret", "typo"}}})
+		if groupsOf(plan.Extras) != "open[{a 0 1 -1}] false, secret[] true" || noteOf(plan.Warnings, "no_groups") == nil {
+			t.Errorf("the plan has %+v", plan.Extras)
+		}
+		if got := groupsOf(p.promote(false).Extras); got != "open[{a 0 1 1}] false, secret[] true" {
+			t.Errorf("the proof has %s", got)
+		}
+	})
+}
