@@ -10,7 +10,6 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 	"blumfeld/logstore"
-	"blumfeld/logstore/producer"
 	"blumfeld/protocol/batch"
 )
 
@@ -121,7 +120,10 @@ func TestPromotionBetweenPipelinedBatches(t *testing.T) {
 }
 
 func TestTransactionsOfNamesakes(t *testing.T) {
-	p, promote := mirrorOf(t, producer.MarkerBatch(Marker{ProducerID: 7, CoordinatorEpoch: 1 << 28}, time.Now().UnixMilli()))
+	source := testPartition(t, logstore.DefaultConfig(), self)
+	_, err := source.AppendMarker(Marker{ProducerID: 7, CoordinatorEpoch: 1 << 28}, -1)
+	succeed(t, err)
+	p, promote := mirrorOf(t, batchesOf(t, source)...)
 	if _, _, err := p.BeginVerification(7, 0, 0, true); err != ErrMirrored {
 		t.Fatalf("a transaction in a mirror: %v", err)
 	}
@@ -131,7 +133,7 @@ func TestTransactionsOfNamesakes(t *testing.T) {
 		t.Errorf("a namesake can join the open transaction: %v", err)
 	}
 	wantAnswer(t, p, sentBy7(1, 0, "not transactional"), ErrNamesake, 2)
-	_, err := p.AppendMarker(Marker{ProducerID: 7, Commit: true, CoordinatorEpoch: 3}, -1)
+	_, err = p.AppendMarker(Marker{ProducerID: 7, Commit: true, CoordinatorEpoch: 3}, -1)
 	succeed(t, err)
 	if _, err := p.AppendMarker(Marker{ProducerID: 7, CoordinatorEpoch: 2}, -1); !errors.Is(err, kerr.TransactionCoordinatorFenced) {
 		t.Errorf("the marker of our own deposed coordinator: %v", err)
