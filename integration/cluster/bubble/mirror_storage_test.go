@@ -234,14 +234,15 @@ func TestOldMetadataAboutMirror(t *testing.T) {
 					p.dst.run(1, 2)
 				}
 				p.awaitInSync()
-				if how != "recover" {
+				if how == "recover" { // the mirror and the configuration are lost
+					p.to.alter("remote.storage.enable=true")
+					wait.Pass(5 * time.Second)
+				} else {
 					if s := p.status().Spec; !s.Paused || !s.Restored {
 						t.Fatalf("the mirror goes on: %+v", s)
 					}
 					p.pause(false)
 					p.awaitStatus(func(s mirror.Status) bool { return s.State == mirror.Stopped })
-				}
-				if _, stored := p.dst.stored().Mirrors().Get(p.name); stored > 0 {
 					p.promote(true)
 				}
 				p.to.write(1)
