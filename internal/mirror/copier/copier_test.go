@@ -201,6 +201,18 @@ func TestTopicWithAnotherID(t *testing.T) {
 	})
 }
 
+// Old metadata says that a promoted log is still copied.
+func TestLogWithOwnEpochIsNotContinued(t *testing.T) {
+	eachSource(t, mirror.Spec{}, func(s *site) {
+		s.after(abc)
+		old := s.partition().State().Copy
+		s.edit(func(p *metadata.PartitionState) { Seal(p, Cut{End: 3, SourceEnd: 3}) })
+		s.edit(func(p *metadata.PartitionState) { p.Copy, p.LeaderEpoch = old, p.LeaderEpoch+1 })
+		s.after(abc)
+		s.want(0, 3, mirror.Diverged)
+	})
+}
+
 func TestHolesStopOnlyALateCopy(t *testing.T) {
 	holes := func(f *fakeSource) { abc(f); f.remove(f.end-2, f.end-1) }
 	eachSource(t, mirror.Spec{}, func(s *site) {

@@ -103,7 +103,11 @@ func (c *cursor) compare(run []byte, end int64) ([]byte, error) {
 		return run, nil
 	}
 	log := c.p.Log()
+	differs := stop(mirror.Diverged, "the source has other records than the copy at offset %d", end-1)
 	if log.Offsets().LogStart == end {
+		if t := c.p.Tier(); t.HasRecords() && t.End == end && isWhole(theirs) && theirs.CRC() != t.LastCRC {
+			return nil, differs
+		}
 		if theirs.LastOffset() >= end { // the log starts inside this batch
 			return run, nil
 		}
@@ -118,7 +122,7 @@ func (c *cursor) compare(run []byte, end int64) ([]byte, error) {
 		return nil, err
 	}
 	if theirs.LastOffset() != end-1 || len(own) > 0 && !sameBatch(own, theirs) {
-		return nil, stop(mirror.Diverged, "the source has other records than the copy at offset %d", end-1)
+		return nil, differs
 	}
 	return rest, nil
 }

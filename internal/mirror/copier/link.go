@@ -163,14 +163,15 @@ func (t *track) locate(topic *kmsg.MetadataResponseTopic) (*cursor, error) {
 		return nil, fmt.Errorf("the source's leader epoch %d is too high", p.LeaderEpoch)
 	}
 	t.learn(func(k *knowledge) { k.epoch = max(k.epoch, p.LeaderEpoch) })
-	switch {
+	newest, _ := t.p.Log().LatestEpoch() // after a restore it can be one of ours, without records
+	switch newest = max(newest, t.lastEpoch()); {
 	case mirror.EpochAbove(t.epoch, p.LeaderEpoch) != t.epoch:
 		t.chores.send()
 		return nil, errEpochBehind
 	case p.Leader < 0 || p.LeaderEpoch < 0:
 		return nil, errors.New("the partition has no leader at the source")
-	case p.LeaderEpoch < t.lastEpoch():
-		return nil, stop(mirror.Diverged, "the copy has records of leader epoch %d, but the source is in epoch %d", t.lastEpoch(), p.LeaderEpoch)
+	case p.LeaderEpoch < newest:
+		return nil, stop(mirror.Diverged, "the copy has leader epoch %d, but the source is in epoch %d", newest, p.LeaderEpoch)
 	}
 	return &cursor{track: t, leader: p.Leader, sourceID: topic.TopicID, sourceEpoch: p.LeaderEpoch, sent: -1, sourceEnd: -1}, nil
 }
