@@ -60,6 +60,20 @@ func testSample(t *testing.T) {
 	disposable.wantPost("/reset", "", http.StatusOK)
 	has(disposable, 1)
 
+	const versions, schema = "/subjects/orders-value/versions", `{"schema":"\"string\""}`
+	source.wantPost(versions, schema, http.StatusOK)
+	withSchemas := has(startWith(t, nil, sample("orders")), 2)
+	wait.Pass(time.Second)
+	withSchemas.wantPost("/subjects/orders-value", schema, http.StatusOK)
+
+	used := keptIn(vfs.NewMem(time.Now), reopenedStore{store.NewMem()})
+	r := startWith(t, nil, used)
+	r.wantPost(versions, schema, http.StatusOK)
+	r.end()
+	if r = has(startWith(t, nil, used, sample("orders")), 2); !strings.Contains(r.logs.String(), "schemas are not copied") {
+		t.Errorf("no warning about the broker's own schemas:\n%s", r.logs)
+	}
+
 	source.end()
 	has(startWith(t, nil, kept, sample("orders")), 3)
 	fails(source.addr, sample("orders"))

@@ -56,7 +56,7 @@ func (m *Manager) Ensure(ctx context.Context, spec mirror.Spec, login []byte) er
 		return fmt.Errorf("this broker has its own topics of these names: %s. Use --temporary or other --log-dirs, and no --topic for them", some(plan.Replace))
 	}
 	for _, n := range plan.Warnings {
-		if n.Kind != "not_copied" && n.Kind != "config_omitted" && n.Kind != "room" { // these are about a move
+		if n.Kind == "missing" || n.Kind == "pending" || n.Kind == "no_schemas" && plan.Spec.NoSchemas != "" { // the others matter for a move
 			m.o.Logger.Warn("--mirror: " + sentence(n))
 		}
 	}

@@ -39,14 +39,16 @@ func alterCommand(c *call.Call) *cobra.Command {
 	var file string
 	var limit int64
 	cmd := &cobra.Command{
-		Use: "alter NAME", Short: "Change the rate, the address or the credentials", Args: cobra.ExactArgs(1),
+		Use: "alter NAME", Short: "Change the rate, the address or the credentials, or add patterns", Args: cobra.ExactArgs(1),
 		Example: "  blumfeld mirror alter old --rate 20MB\n  blumfeld mirror alter old --from kafka2:9092 --from-config client.properties",
 	}
 	flags := cmd.Flags()
 	flags.Func("from", fromUsage+"; it must be the same cluster, and a login needs --from-config again", addresses(&change.From))
 	flags.Func("from-config", configUsage, text(&file))
 	flags.Func("rate", rateUsage, rate(&limit))
-	cmd.MarkFlagsOneRequired("from", "from-config", "rate")
+	flags.StringArrayVar((*[]string)(&change.Exclude), "exclude", nil, "also "+excludeUsage)
+	flags.StringArrayVar((*[]string)(&change.FollowStart), "follow-start", nil, "also "+followUsage)
+	cmd.MarkFlagsOneRequired("from", "from-config", "rate", "exclude", "follow-start")
 	return named(c, cmd, func(ctx context.Context, m *client, _ []string) error {
 		login, _, err := m.login(file)
 		if err != nil {
@@ -120,7 +122,7 @@ func deleteCommand(c *call.Call) *cobra.Command {
 		}
 		plan := func(t *terminal.Terminal) {
 			printTopics(t, s.Topics)
-			printNotes(t, "warning", s.Warnings)
+			printExtras(t, m.name, s.Extras)
 			t.Printf("The topics stay. The cluster forgets the credentials, and no longer warns if the source grows.\n")
 		}
 		if *dryRun {

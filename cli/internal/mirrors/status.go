@@ -133,6 +133,9 @@ func printStatus(t *terminal.Terminal, s mirror.Status, partitions bool) {
 
 func printTopics(t *terminal.Terminal, topics []mirror.TopicStatus) {
 	section(t, topics, []string{"topic", "state", "progress", "copied", "lag"}, func(topic mirror.TopicStatus) []any {
+		if topic.State == mirror.Promoted {
+			return []any{topic.Name, topic.State, "", "", ""}
+		}
 		return []any{topic.Name, topic.State, topic.Part(), topic.Copied, terminal.Number(topic.KnownLag())}
 	})
 }

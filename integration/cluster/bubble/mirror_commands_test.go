@@ -100,7 +100,7 @@ func TestMirrorCommandsMoveIn(t *testing.T) {
 		p.page("/metrics", `mirror_lag_records{mirror="old",topic="orders"} 0$`, `mirror_stopped_partitions{mirror="old"} 0$`, `mirror_silence_seconds{mirror="old"} \d(\.|$)`)
 
 		p.shell("mirror alter old", call.Usage)
-		p.shell("mirror alter old --rate 2MB --from SOURCE --json", 0, `"rate":2000000`)
+		p.shell("mirror alter old --rate 2MB --from SOURCE --exclude m --follow-start z --json", 0, `"exclude":\["logs","m"\],"follow_start":\["y","z"\],"rate":2000000`)
 		p.shell("mirror alter old --from-config "+p.clientFile("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"+
 			`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="ann" password="secret";`), call.Failed, "without TLS", "keeps its address")
 		p.shell("mirror pause old", 0)
