@@ -129,8 +129,8 @@ func TestMatrixOfOperations(t *testing.T) {
 		private.PlanMirror: {acl.Alter}, private.CreateMirror: {acl.Alter}, private.ChangeMirror: {acl.Alter},
 		private.ResyncMirror: {acl.Alter}, private.PromoteMirror: {acl.Alter}, private.DeleteMirror: {acl.Alter},
 		private.ListMirrors: describers, private.DescribeMirror: describers, private.MirrorProgress: nodes, private.MirrorOffsets: nodes, private.ProbeMirror: nodes,
-		private.DescribeTier: describers,
-		private.ListStrays:   describers, private.ReportEvidence: describers, private.ReportHealth: describers, private.DeleteStrays: {acl.Alter},
+		private.DescribeTier: describers, private.FindMirror: describers,
+		private.ListStrays: describers, private.ReportEvidence: describers, private.ReportHealth: describers, private.DeleteStrays: {acl.Alter},
 	}
 	withBothPolicies(t, func(t *testing.T, open bool) {
 		f := newCallFixture(t)
@@ -157,7 +157,7 @@ func TestMatrixOfOperations(t *testing.T) {
 			f.sender.Principal = "User:" + right.String()
 			f.allow(right, acl.Cluster())
 			check(func(op private.Op) bool {
-				return slices.Contains(suffice[op], right) || open && op == private.ReportEvidence // for this, an open topic is enough
+				return slices.Contains(suffice[op], right) || open && (op == private.ReportEvidence || op == private.FindMirror) // for these, an open topic is enough
 			})
 		}
 	})
