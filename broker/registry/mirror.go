@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"math"
+	"math/rand/v2"
 
 	"blumfeld/broker/peer"
 	"blumfeld/broker/registry/rest"
@@ -15,17 +16,24 @@ import (
 // idGap separates our ids from those that another registry, or this one before a restore, can have given without our knowledge.
 const idGap = 100_000
 
-// AvoidIDs keeps new ids far above the highest ones of another registry, by context. A repetition changes nothing.
+// AvoidIDs keeps new ids far above the highest ones of another registry, by context. A repetition changes nothing. The distance is random,
+// because that registry can have made the same jump, without having used an id since.
 func (s *Service) AvoidIDs(ctx context.Context, highest map[string]int) error {
-	if len(highest) > maxContexts {
+	known, _, err := s.o.Store.Range(ctx, idsPrefix)
+	if err != nil {
+		return err
+	} else if max(len(highest), len(known)) > maxContexts {
 		return registry.Errorf(registry.NotPermitted, "The schemas are in more than %d contexts", maxContexts)
 	}
 	return retry(ctx, func() error {
 		x := &ids{ctx: ctx, store: s.o.Store, floors: map[string]int{}, seen: map[string]storedID{}}
 		for context, id := range highest {
+			if len(context) > 1024 { // no subject fits
+				continue
+			}
 			floor, err := x.floor(context)
-			if err == nil && floor < id+idGap/2 && id < math.MaxInt32-2*idGap {
-				err = x.raise(context, id+idGap)
+			if err == nil && floor < id+idGap/2 && id < math.MaxInt32-11*idGap {
+				err = x.raise(context, id+idGap+rand.IntN(9*idGap))
 			}
 			if err != nil {
 				return err

@@ -92,3 +92,28 @@ func TestLoadWaitsAgainLongAfterAFailure(t *testing.T) {
 		}
 	})
 }
+
+// A log from a mirror is read only up to a limit, until a resync replaces it.
+func TestMirroredLogIsBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := following(t, new(atomic.Int64), nil)
+		b, pages := batch.NewBuilder(), 0
+		b.Add(batch.Record{Value: make([]byte, 1<<20)})
+		large := b.Build()
+		c.journal.o.Fetch = func(_ context.Context, _ int32, r Request) (Page, error) {
+			pages++
+			return Page{Anew: r.From.Term != r.Term, Next: Position{Term: r.Term}, More: r.Term.History == 1, Batches: large}, nil
+		}
+		for i, want := range []int{maxMirrored>>20 + 1, 1} {
+			pages = 0
+			o := c.journal.o.Controller
+			if err := o.ChangeCopies(t.Context(), []controller.CopyChange{{Topic: termIn(o.Image()).Topic, Edit: func(s *metadata.PartitionState) { s.History++ }}}); err != nil {
+				t.Fatal(err)
+			}
+			if err := c.CatchUp(t.Context(), time.Second); (err == nil) != (i == 1) || pages != want {
+				t.Errorf("history %d: %d pages, error %v", i+1, pages, err)
+			}
+			wait.Pass(time.Second)
+		}
+	})
+}

@@ -39,22 +39,34 @@ type Keeper struct {
 	Brokers     *peer.Brokers
 }
 
-const maxShown = 100
+const (
+	maxShown    = 100
+	kindDelayed = "acls_delayed"
+)
 
 // Step returns the hooks for the manager.
 func (k *Keeper) Step() mirrors.Step {
-	follow := func(ctx context.Context, j *mirrors.Job, e *mirror.Extras) error {
-		if j.Source == nil {
-			return nil
-		}
-		return again(func() error { return k.follow(ctx, j, e, false) })
+	return mirrors.Step{Name: "acls", Plan: k.plan, Poll: k.poll, BeforeSeal: k.beforeSeal, AfterSeal: k.prove, Delete: k.release}
+}
+
+func (k *Keeper) plan(ctx context.Context, j *mirrors.Job, p *mirror.Plan) error {
+	return k.follow(ctx, j, &p.Extras, true)
+}
+
+func (k *Keeper) poll(ctx context.Context, j *mirrors.Job, e *mirror.Extras) error {
+	return again(func() error { return k.follow(ctx, j, e, false) })
+}
+
+// beforeSeal is the last poll, so it cannot leave anything to the next.
+func (k *Keeper) beforeSeal(ctx context.Context, j *mirrors.Job, e *mirror.Extras) error {
+	if j.Source == nil {
+		return nil
 	}
-	return mirrors.Step{
-		Name: "acls", Poll: follow, BeforeSeal: follow, AfterSeal: k.prove, Delete: k.release,
-		Plan: func(ctx context.Context, j *mirrors.Job, p *mirror.Plan) error {
-			return k.follow(ctx, j, &p.Extras, true)
-		},
+	err := k.poll(ctx, j, e)
+	if at := slices.IndexFunc(e.Warnings, func(n mirror.Note) bool { return n.Kind == kindDelayed }); at >= 0 {
+		return errors.New(e.Warnings[at].Text)
 	}
+	return err
 }
 
 // Operations returns the handlers of the calls.
@@ -105,9 +117,12 @@ func (k *Keeper) follow(ctx context.Context, j *mirrors.Job, e *mirror.Extras, o
 	copied, waiting := len(f.copied), l.reasons()
 	if theirs != nil && k.Policy != nil {
 		if err := k.addNames(ctx, j, &f); err != nil {
-			warn(e, "acls_delayed", "", "new ACLs on groups and transactional ids wait: %v", err)
+			warn(e, kindDelayed, "", "new ACLs on groups and transactional ids wait: %v", err)
 		}
 		d := decide(f)
+		if len(d.add) > 0 && tooMany(f.copied) { // a Deny can outlive the source's, so they can pile up
+			return fmt.Errorf("the mirror has copied more than %d ACLs, or %d MiB: delete some here", maxACLs, maxACLBytes>>20)
+		}
 		if copied, waiting = len(theirs)-len(d.waiting), d.waiting; !onlyPlan {
 			if err := l.carryOut(ctx, d); err != nil {
 				return err

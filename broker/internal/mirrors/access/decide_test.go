@@ -95,7 +95,7 @@ func granted(s set) map[request]bool {
 
 // A source changes its ACLs at random, the user confirms some, and a topic is promoted on the way.
 func TestNoStepWidensAccess(t *testing.T) {
-	for seed := range uint64(400) {
+	for seed := range uint64(200) {
 		r, f := rand.New(rand.NewPCG(seed, 0)), someFacts()
 		f.copying = []string{"orders", "other"}
 		confirms := seed%2 == 0

@@ -106,17 +106,14 @@ func (k *Keeper) record(ctx context.Context, c mirror.FenceCall) error {
 // survey finds the topics and groups of a fence.
 func survey(ctx context.Context, from *source.Client, spec mirror.Spec, image *metadata.Image, named []string, r *mirror.FenceRecord) error {
 	copying, promoted := topicsOf(image, spec.Name)
-	if len(named) == 0 {
-		named = slices.Concat(copying, promoted)
+	if len(named) == 0 { // if _schemas has only come along, the source's other topics still need it
+		named = slices.DeleteFunc(slices.Concat(copying, promoted), func(topic string) bool { return topic == metadata.SchemasTopic && !spec.Topics.Match(topic) })
 	}
 	r.Topics = slices.Compact(slices.Sorted(slices.Values(named)))
 	for _, topic := range r.Topics {
 		if !among(copying)(topic) && !among(promoted)(topic) {
 			return fmt.Errorf("the mirror %s has no topic %.300q", spec.Name, topic)
 		}
-	}
-	if len(spec.Topics) > 0 && !spec.Topics.Match(metadata.SchemasTopic) { // it has only come along, and the source's other topics still need it
-		r.Topics = slices.DeleteFunc(r.Topics, func(topic string) bool { return topic == metadata.SchemasTopic })
 	}
 	groups, err := readers(ctx, from, spec, func(string) bool { return true })
 	for group, topics := range groups {

@@ -23,6 +23,14 @@ const (
 	maxACLBytes = 16 << 20
 )
 
+func tooMany(s set) bool {
+	size := 0
+	for b := range s {
+		size += len(b.Name) + len(b.Principal) + len(b.Host)
+	}
+	return len(s) > maxACLs || size > maxACLBytes
+}
+
 // unreadable is an answer of the source that a repetition would not change.
 type unreadable struct{ error }
 

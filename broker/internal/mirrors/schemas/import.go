@@ -76,12 +76,15 @@ func (k *keeper) store(ctx context.Context, j *mirrors.Job, subjects []subject, 
 	if err != nil {
 		return false, err
 	}
+	if _, size := measure(here); size > 2*maxBytes { // nothing is deleted, so each import could add as much as the first
+		return false, fmt.Errorf("this cluster has more than %d MiB of schemas, and imports no more", 2*maxBytes>>20)
+	}
 	end, save := here.Next(), pretend(here)
 	if !onlyPlan {
 		highest := map[string]int{registry.DefaultContext: 0}
 		for _, s := range subjects {
 			for _, e := range s.versions {
-				if context := registry.ContextOf(s.name); e.ID <= maxID && len(context) <= 1024 {
+				if context := registry.ContextOf(s.name); e.ID <= maxID {
 					highest[context] = max(highest[context], e.ID)
 				}
 			}

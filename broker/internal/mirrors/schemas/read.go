@@ -24,7 +24,7 @@ const (
 	maxAnswer   = 4 << 20
 	maxBytes    = 128 << 20 // of all answers of one reading
 	maxRequests = 500_000
-	maxID       = math.MaxInt32 - 1_000_000 // leaves ids for this cluster
+	maxID       = math.MaxInt32 - 2_000_000 // leaves ids for this cluster
 	parallel    = 8
 )
 

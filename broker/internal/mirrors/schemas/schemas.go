@@ -43,12 +43,14 @@ func warn(e *mirror.Extras, kind, remedy, format string, args ...any) {
 	e.Warnings = append(e.Warnings, mirror.Note{Kind: kind, Text: fmt.Sprintf(format, args...), Remedy: remedy})
 }
 
-func versions(state *registry.State) (n int) {
+func measure(state *registry.State) (versions, size int) {
 	for _, name := range state.Subjects(registry.AllContexts, registry.WithDeleted) {
 		all, _ := state.Versions(name, registry.WithDeleted)
-		n += len(all)
+		for _, e := range all {
+			versions, size = versions+1, size+len(name)+len(e.JSON())
+		}
 	}
-	return n
+	return versions, size
 }
 
 const byURL = "--from-registry URL copies them from their registry, beside those of this cluster."
@@ -68,7 +70,7 @@ func (k *keeper) plan(ctx context.Context, j *mirrors.Job, p *mirror.Plan) error
 	if err != nil {
 		return fmt.Errorf("%w; --exclude %s leaves them out", err, topic)
 	}
-	own := versions(state)
+	own, _ := measure(state)
 	if asked := slices.Contains(j.Spec.Topics, topic) || shown && j.Spec.Since == 0 && j.Spec.Topics.Match(topic); !asked && !p.Exists {
 		// What only comes along must not be an obstacle. The manager plans again without it.
 		if at := slices.IndexFunc(p.Problems, func(n mirror.Note) bool { return n.Topic == topic }); at >= 0 {
@@ -111,7 +113,7 @@ func (k *keeper) look(ctx context.Context, e *mirror.Extras) (*registry.State, e
 	if err != nil {
 		return nil, err
 	}
-	e.Schemas.Copied = versions(state)
+	e.Schemas.Copied, _ = measure(state)
 	highest := state.HighestIDs()
 	highest[registry.DefaultContext] = state.HighestID(registry.DefaultContext)
 	return state, k.registry.AvoidIDs(ctx, highest)
