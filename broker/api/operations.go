@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"math"
 	"net/netip"
@@ -43,7 +44,7 @@ func operations() map[private.Op]operation {
 		private.PromoteMirror:  {0, 0, changesMirrors},
 		private.DeleteMirror:   {0, 0, changesMirrors},
 		private.MirrorFence:    {0, 0, changesMirrors},
-		private.MirrorACLs:     {0, 0, describesCluster}, // the handler checks a confirmation
+		private.MirrorACLs:     {0, 0, listsOrConfirms},
 		private.MirrorNames:    {0, 0, fromFollower},
 		private.ImportSchemas:  {0, 0, fromFollower},
 		private.ListMirrors:    {0, 0, describesCluster},
@@ -70,6 +71,14 @@ func changesMirrors(d *Deps, r *Request) error {
 func probesSource(d *Deps, r *Request) error {
 	if err := fromFollower(d, r); err != nil || d.Policy != nil || r.Node {
 		return err
+	}
+	return changesMirrors(d, r)
+}
+
+// listsOrConfirms is the rule for a call that changes a mirror only if it has ids.
+func listsOrConfirms(d *Deps, r *Request) error {
+	if args := new(struct{ IDs []string }); json.Unmarshal(r.call.Args, args) == nil && len(args.IDs) == 0 {
+		return describesCluster(d, r)
 	}
 	return changesMirrors(d, r)
 }

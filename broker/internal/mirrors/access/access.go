@@ -86,7 +86,7 @@ func again(attempt func() error) (err error) {
 func specOf(image *metadata.Image, name string) (mirror.Spec, error) {
 	stored, revision := image.Mirrors().Get(name)
 	if revision == 0 {
-		return mirror.Spec{}, &controller.Error{Code: kerr.ResourceNotFound, Message: fmt.Sprintf("there is no mirror %.64q", name)}
+		return mirror.Spec{}, fmt.Errorf("there is no mirror %.64q", name)
 	}
 	return mirror.Decode(stored)
 }
@@ -214,14 +214,11 @@ func (k *Keeper) stored(ctx context.Context, name string) (l *ledger, f facts, e
 }
 
 // serveConfirm needs no source, which a standby has lost when its ACLs matter. It stores no confirmation: an ACL that goes and returns waits again.
-func (k *Keeper) serveConfirm(ctx context.Context, call private.Call, rights private.Rights) (any, []byte, error) {
+func (k *Keeper) serveConfirm(ctx context.Context, call private.Call, _ private.Rights) (any, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var c mirror.Confirm
 	err := json.Unmarshal(call.Args, &c)
-	if err == nil && len(c.IDs) > 0 {
-		err = rights.Check(acl.Alter, acl.Cluster())
-	}
 	var result mirror.ACLs
 	if err == nil {
 		err = again(func() error { return k.confirm(ctx, c, &result) })
