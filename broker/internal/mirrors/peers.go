@@ -60,9 +60,29 @@ func (m *Manager) report(ctx context.Context, q question) (r report, err error) 
 		return r, m.o.Set.Await(ctx, q.Revision)
 	}
 	if r.Partitions = m.o.Progress(q.Name); q.Polled {
-		r.Polled = m.lastPoll(q.Name)
+		r.Polled, r.Partitions = m.lastPoll(q.Name), append(r.Partitions, m.promotedHere(q.Name)...)
 	}
 	return r, nil
+}
+
+// promotedHere returns the starts of the promoted partitions that this broker leads.
+func (m *Manager) promotedHere(name string) (all []mirror.Progress) {
+	j := &Job{Spec: mirror.Spec{Name: name}, Image: m.o.Controller.Image()}
+	for at, state := range j.partitions(j.topics(promoted), promoted) {
+		if p, err := m.o.Set.GetByID(j.here(at.Topic).ID, at.Topic, at.Partition); err == nil && state.Leader == m.o.NodeID {
+			known := unknownProgress(at, state)
+			known.Start = p.Offsets().LogStart
+			all = append(all, known)
+		}
+	}
+	return all
+}
+
+func unknownProgress(at Place, state *metadata.PartitionState) mirror.Progress {
+	return mirror.Progress{
+		Topic: at.Topic, Partition: at.Partition, LeaderEpoch: state.LeaderEpoch,
+		Start: -1, Stable: -1, End: -1, EndEpoch: -1, Reached: -1, SourceStart: -1, SourceEnd: -1,
+	}
 }
 
 func (m *Manager) reports(ctx context.Context, limit time.Duration, q question) []reply[report] {

@@ -126,6 +126,7 @@ type poller struct {
 	stored   heard
 	storedAt time.Time
 	meter    meter
+	warned   bool
 }
 
 func (p *poller) run(ctx context.Context) {
@@ -167,9 +168,9 @@ func (p *poller) run(ctx context.Context) {
 func (p *poller) show() {
 	p.now.At = time.Now()
 	if all := slices.Concat(p.now.Problems, p.now.Failures); len(all) == 0 {
-		p.now.failingSince = time.Time{}
-	} else if p.now.failingSince.IsZero() {
-		p.now.failingSince = p.now.At
+		p.now.failingSince, p.warned = time.Time{}, false
+	} else if p.now.failingSince = cmp.Or(p.now.failingSince, p.now.At); !p.warned && time.Since(p.now.failingSince) >= pollEvery {
+		p.warned = true // not at the first poll, which can run beside the creation
 		p.o.Logger.Warn("a mirror cannot copy everything, and keeps trying", "mirror", p.name, "topic", all[0].Topic, "err", all[0].Text)
 	}
 	p.publish(p.name, new(p.now))

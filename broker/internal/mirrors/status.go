@@ -171,10 +171,7 @@ func (j *Job) partitionStatus(at Place, state *metadata.PartitionState, progress
 	c, p := state.Copy, mirror.PartitionStatus{Leader: state.Leader, Lag: -1}
 	var answered bool
 	if p.Progress, answered = progress[at]; !answered {
-		p.Progress = mirror.Progress{
-			Topic: at.Topic, Partition: at.Partition, LeaderEpoch: state.LeaderEpoch,
-			Start: -1, Stable: -1, End: -1, EndEpoch: -1, Reached: -1, SourceStart: -1, SourceEnd: -1,
-		}
+		p.Progress = unknownProgress(at, state)
 	}
 	if end := h.Ends.at(at); end >= 0 && h.Contact.After(p.Contact) {
 		p.SourceEnd, p.Contact = end, h.Contact
@@ -200,6 +197,8 @@ func (j *Job) partitionStatus(at Place, state *metadata.PartitionState, progress
 		p.State = mirror.Paused
 	case state.Leader == metadata.NoLeader:
 		p.State, p.Trouble = mirror.Troubled, "it has no leader here"
+	case c.Awaits(state.Leader) && time.Since(time.UnixMilli(c.FreshAt)) < rarely: // many logs take a while to open, or to set aside
+		p.State = mirror.Copying
 	case !answered && time.Since(time.UnixMilli(c.FreshAt)) > grace:
 		p.State, p.Trouble = mirror.Troubled, fmt.Sprintf("its leader, broker %d, has not reported on it", state.Leader)
 	case p.Trouble != "" && time.Since(p.TroubleSince) > grace:
@@ -220,6 +219,7 @@ func count(s *mirror.Sum, p mirror.PartitionStatus) {
 	s.State = order[min(slices.Index(order, s.State), slices.Index(order, p.State))]
 	switch {
 	case p.State == mirror.Promoted || p.State == mirror.Promoting:
+		s.Copied = plus(s.Copied, p.End-max(p.Start, 0))
 	case p.Lag < 0:
 		s.Unknown++
 	default:
@@ -233,9 +233,10 @@ func count(s *mirror.Sum, p mirror.PartitionStatus) {
 // plus adds a source's number to a sum, which does not overflow.
 func plus(sum, n int64) int64 { return sum + min(max(n, 0), math.MaxInt64-sum) }
 
+func promoted(c *metadata.Copy) bool { return !c.ReadOnly() }
+
 // growth returns the promoted topics of which the source has more than the promotion knew.
 func (j *Job) growth(ends offsets) (all notes) {
-	promoted := func(c *metadata.Copy) bool { return !c.ReadOnly() }
 	for _, name := range j.topics(promoted) {
 		var beyond int64
 		var partitions []string

@@ -137,7 +137,7 @@ func TestPromotionTakesTheLastTopicsAndWatchesTheSource(t *testing.T) {
 		p.dst.Kill(0)
 		p.dst.Start(0)
 		wait.Pass(time.Minute)
-		if s := p.awaitRemark("source_grew", "first: the source has grown by 2"); s.State != mirror.Promoted || len(s.Problems) > 0 || len(s.Topics) != 3 {
+		if s := p.awaitRemark("source_grew", "first: the source has grown by 2"); s.State != mirror.Promoted || len(s.Problems) > 0 || len(s.Topics) != 3 || s.Copied != 12 {
 			t.Errorf("without its source: %+v", s)
 		}
 	})
