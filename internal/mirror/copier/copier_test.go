@@ -237,6 +237,15 @@ func TestSlowFirstCopyStops(t *testing.T) {
 	})
 }
 
+func TestRateHoldsForAPartitionThatIsFetchedAlone(t *testing.T) {
+	eachSource(t, mirror.Spec{Rate: 20}, func(s *site) {
+		s.after(func(f *fakeSource) { f.crowded = true; f.write(make([]string, 300)...) })
+		if got := s.Progress("m")[0].Bytes; got < 600 || got > 1300 {
+			s.t.Fatalf("%d bytes in a minute, at 20 a second", got)
+		}
+	})
+}
+
 func TestLogStart(t *testing.T) {
 	inside := func(f *fakeSource) { f.end = 1 << 40; f.add(batch.NewBuilder(), "a", "b", "c"); f.start = f.end - 2 }
 	const base = 1 << 40

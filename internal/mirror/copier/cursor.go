@@ -40,6 +40,9 @@ func (n *lane) take(ctx context.Context, c *cursor, p *kmsg.FetchResponseTopicPa
 	if p.HighWatermark < max(c.sourceEnd, 0) || p.HighWatermark > maxOffset || p.LogStartOffset > p.HighWatermark {
 		return fmt.Errorf("the source's end has moved from offset %d to %d", c.sourceEnd, p.HighWatermark)
 	}
+	if c.compared {
+		n.unpaid += len(p.RecordBatches)
+	}
 	end := c.end()
 	if c.sourceID == [16]byte{} && c.compared && !c.seen.IsZero() && time.Since(c.seen) > blindFor && p.LogStartOffset < end && c.next == end {
 		c.next, c.compared, c.seen = end-1, false, time.Time{}
@@ -60,6 +63,7 @@ func (n *lane) take(ctx context.Context, c *cursor, p *kmsg.FetchResponseTopicPa
 			return err
 		}
 		c.next, c.compared = end, true
+		n.unpaid += len(run)
 	}
 	if end == 0 || end < c.next { // the log has nothing that a purged tombstone or marker could belong to
 		c.learn(func(k *knowledge) { k.fresh = moment{asked.UnixMilli(), 0} })

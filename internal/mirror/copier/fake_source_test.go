@@ -22,6 +22,7 @@ type fakeSource struct {
 	batches    []batch.Batch
 	policy     string
 	down       bool
+	crowded    bool // the answers of the session have no room for records
 
 	asked *kmsg.FetchRequestTopicPartition // in the session
 	told  [2]int64
@@ -130,7 +131,7 @@ func (s *fakeSource) fetch(r *kmsg.FetchRequest) *kmsg.FetchResponse {
 		p.ErrorCode = kerr.OffsetOutOfRange.Code
 	}
 	for _, b := range s.batches {
-		if b.LastOffset() >= s.asked.FetchOffset && len(p.RecordBatches) < int(r.MaxBytes) {
+		if b.LastOffset() >= s.asked.FetchOffset && len(p.RecordBatches) < int(r.MaxBytes) && (!s.crowded || r.SessionEpoch < 0) {
 			p.RecordBatches = append(p.RecordBatches, b...)
 		}
 	}

@@ -17,8 +17,8 @@ import (
 const (
 	// followersWait lets the followers keep up with a fast source. A dead follower must not hold up the lane's other partitions for long.
 	followersWait = 250 * time.Millisecond
-	// starvedFor is how long a compacted partition waits for records before it is fetched alone.
-	starvedFor = time.Second
+	// starvedFor is how long a compacted partition waits for records before it is fetched alone, and crowdedFor the same after a full answer.
+	starvedFor, crowdedFor = time.Second, time.Minute
 )
 
 // lane fetches from one broker of the source. It ends when it has no cursors.
@@ -28,6 +28,7 @@ type lane struct {
 	session  session
 	appended []replica.Pending[struct{}]
 	policies map[string]policy
+	unpaid   int // bytes of this round
 
 	mu       sync.Mutex
 	arrivals []*cursor
@@ -118,38 +119,39 @@ func (n *lane) round(ctx context.Context) {
 		cancel()
 		n.appended = slices.Delete(n.appended, 0, len(n.appended))
 	}
-	bytes, moved := 0, false
+	moved, patience := false, starvedFor
 	for c, p := range n.session.answers(out) {
 		from := c.next
-		if c.compared {
-			bytes += len(p.RecordBatches)
-		}
 		if err := n.take(ctx, c, p, asked, false); err != nil {
 			n.release(ctx, c, err)
 		}
 		moved = moved || c.next != from
 	}
+	if n.unpaid > int(n.budget.size()/2) {
+		patience = crowdedFor
+	}
 	for _, c := range n.session.cursors {
 		// A throttled source leaves out partitions that have news.
-		if err := n.settle(ctx, c, asked, out.ThrottleMillis == 0); err != nil {
+		if err := n.settle(ctx, c, asked, patience, out.ThrottleMillis == 0); err != nil {
 			n.release(ctx, c, err)
 		}
 	}
-	n.budget.pay(ctx, asked, bytes)
+	n.budget.pay(ctx, asked, n.unpaid)
+	n.unpaid = 0
 	if !moved { // a source that does not wait must not keep us busy
 		backoff.Sleep(ctx, firstRetry-time.Since(asked))
 	}
 }
 
 // settle ends a round for a cursor. `current` says that its sourceEnd is not older than the request.
-func (n *lane) settle(ctx context.Context, c *cursor, asked time.Time, current bool) error {
+func (n *lane) settle(ctx context.Context, c *cursor, asked time.Time, patience time.Duration, current bool) error {
 	if c.next >= c.sourceEnd || c.hollowTo >= c.sourceEnd || c.next != c.sent || c.fed.IsZero() {
 		c.fed = asked
-	} else if asked.Sub(c.fed) >= starvedFor && n.policyOf(ctx, c).compacts {
+	} else if asked.Sub(c.fed) >= patience && n.policyOf(ctx, c).compacts {
 		// Among other partitions, an answer without records can mean that they had no room.
 		c.fed = asked
 		alone := session{cursors: map[place]*cursor{c.place(): c}, epoch: -1}
-		out, err := n.fetch(ctx, alone.request(n.budget.size()))
+		out, err := n.fetch(ctx, alone.request(1)) // one batch tells it
 		if err != nil {
 			return err
 		}
