@@ -8,6 +8,10 @@ import (
 	"blumfeld/controller/metadata"
 )
 
+// retired reports whether a producer id must be replaced. A restore moves the counter too, but brings no other producers, and a coordinator
+// of format 4 would refuse the repetition of the request that has replaced an id.
+func retired(ids metadata.ProducerIDs, id int64) bool { return ids.Mirrored && ids.Ambiguous(id) }
+
 // mirrors implements group.Mirrors.
 type mirrors struct{ controller *controller.Controller }
 

@@ -17,7 +17,7 @@ import (
 // newTxns creates the transaction coordinator. The coordinator refuses all requests until startTxns is called.
 func (c *Coordinators) newTxns() {
 	c.Producers = api.NewProducerIDs(c.opts.Controller)
-	c.Producers.Ambiguous = func(id int64) bool { return c.opts.Controller.Image().ProducerIDs().Ambiguous(id) }
+	c.Producers.Ambiguous = func(id int64) bool { return retired(c.opts.Controller.Image().ProducerIDs(), id) }
 	c.Markers = markers.NewInCluster(c.opts.Set, c.Groups, markers.Cluster{
 		NodeID:  c.nodeID,
 		Timeout: settings.RequestTimeout(c.opts.Values),

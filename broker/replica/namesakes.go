@@ -19,7 +19,11 @@ import (
 var ErrNamesake = fmt.Errorf("another producer has used this producer id; restart the producer if it does not recover: %w", kerr.UnknownProducerID)
 
 func (p *Partition) ambiguous(producerID int64) bool {
-	return p.newest != nil && p.newest().ProducerIDs().Ambiguous(producerID)
+	if p.newest == nil {
+		return false
+	}
+	ids := p.newest().ProducerIDs()
+	return (ids.Mirrored || p.history != 0) && ids.Ambiguous(producerID) // restored metadata can have forgotten the mirror
 }
 
 // checkNamesake returns the answer for a batch that the log has refused, or has taken for a duplicate.

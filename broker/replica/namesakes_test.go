@@ -23,12 +23,16 @@ func sentBy7(epoch int16, sequence int32, value string) batch.Batch {
 	return ofProducer7(epoch, sequence).Add(batch.Record{Timestamp: 1, Value: []byte(value)}).Build()
 }
 
+func setProducerIDs(t *testing.T, p *Partition, ids metadata.ProducerIDs) {
+	r, err := metadata.Load([]store.KV{{Key: metadata.ProducerIDsKey, Value: ids.Encode(), ModRevision: 1}}, 1, nil)
+	succeed(t, err)
+	p.newest = r.Image
+}
+
 // mirrorOf returns a read-only partition with these batches.
 func mirrorOf(t *testing.T, batches ...batch.Batch) (p *Partition, promote func()) {
 	p = testPartition(t, logstore.DefaultConfig(), self)
-	r, err := metadata.Load([]store.KV{{Key: metadata.ProducerIDsKey, Value: metadata.ProducerIDs{Next: 1 << 45}.Encode(), ModRevision: 1}}, 1, nil)
-	succeed(t, err)
-	p.newest = r.Image
+	setProducerIDs(t, p, metadata.ProducerIDs{Next: 1 << 45, Mirrored: true})
 	s := state(self, 1, self)
 	s.Copy, s.PartitionEpoch = &metadata.Copy{}, 1
 	apply(t, p, s)
@@ -68,6 +72,16 @@ func TestNamesakeIsNoDuplicate(t *testing.T) {
 	p, promote = mirrorOf(t, sentBy7(0, 40, "theirs"))
 	promote()
 	wantAnswer(t, p, sentBy7(0, 0, "ours"), ErrNamesake, 1)
+}
+
+func TestRestoreAloneMakesNoNamesakes(t *testing.T) {
+	p := testPartition(t, logstore.DefaultConfig(), self)
+	setProducerIDs(t, p, metadata.ProducerIDs{Next: 1 << 50})
+	wantAnswer(t, p, sentBy7(1, 0, "a"), nil, 1)
+	wantAnswer(t, p, sentBy7(1, 0, "b"), nil, 1)
+	wantAnswer(t, p, sentBy7(0, 0, "b"), kerr.InvalidProducerEpoch, 1)
+	p.history = 1
+	wantAnswer(t, p, sentBy7(1, 0, "b"), ErrNamesake, 1)
 }
 
 func TestRemainsOfABatch(t *testing.T) {
