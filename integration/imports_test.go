@@ -300,6 +300,7 @@ var allowedInTests = map[string][]string{
 	"broker/internal/strays": {"logstore/vfs"},
 
 	"internal/bucket/s3":     {"integration/memnet"},
+	"internal/mirror/fence":  {"internal/wire"},
 	"internal/mirror/source": {"integration/memnet"},
 	"compat/tier":            {"compat/broker", "integration/namespace", "integration/process", "integration/rawclient", "internal/bucket/s3", "protocol/batch"},
 
@@ -352,7 +353,7 @@ var allowedInTests = map[string][]string{
 	"broker/config":  {"integration/script"}, // a test holds docs/properties.md
 	"broker/metrics": {"integration/script"}, // a test holds docs/metrics.md
 
-	"integration/cluster/bubble": {"internal/mirror/fence", "internal/mirror/source", "security/acl", "internal/mirror", "admin", "broker/api", "cli", "cli/call", "cli/terminal", "internal/fault", "broker/health", "broker/join", "broker/peer", "controller/metadata", "integration/members", "integration/rawclient", "internal/atomicfile", "internal/private", "broker/replica", "internal/listoffsets", "internal/tier", "internal/verdict", "internal/verdict/survey", "internal/version", "protocol", "protocol/batch", "security/certs"},
+	"integration/cluster/bubble": {"security/sasl", "internal/mirror/fence", "internal/mirror/source", "security/acl", "internal/mirror", "admin", "broker/api", "cli", "cli/call", "cli/terminal", "internal/fault", "broker/health", "broker/join", "broker/peer", "controller/metadata", "integration/members", "integration/rawclient", "internal/atomicfile", "internal/private", "broker/replica", "internal/listoffsets", "internal/tier", "internal/verdict", "internal/verdict/survey", "internal/version", "protocol", "protocol/batch", "security/certs"},
 	"integration/secure":         {"broker/console", "integration/cluster", "integration/cluster/bubble", "integration/rawclient", "protocol", "security/certs"},
 	"integration/commands":       {"admin", "cli", "cli/call", "cli/kafkatools", "cli/terminal", "integration/cluster", "integration/cluster/bubble", "integration/kafkatest", "integration/process", "internal/doctor", "internal/doctor/examine", "internal/verdict", "logstore/vfs", "protocol/batch", "security/certs"}, // a hanging transaction needs a batch that no client would send
 

@@ -129,6 +129,7 @@ func TestMatrixOfOperations(t *testing.T) {
 		private.PlanMirror: {acl.Alter}, private.CreateMirror: {acl.Alter}, private.ChangeMirror: {acl.Alter},
 		private.ResyncMirror: {acl.Alter}, private.PromoteMirror: {acl.Alter}, private.DeleteMirror: {acl.Alter},
 		private.ListMirrors: describers, private.DescribeMirror: describers, private.MirrorProgress: nodes, private.MirrorOffsets: nodes, private.ProbeMirror: nodes,
+		private.MirrorFence: {acl.Alter}, private.MirrorACLs: {acl.Alter}, private.MirrorNames: nodes, private.ImportSchemas: nodes,
 		private.DescribeTier: describers, private.FindMirror: describers,
 		private.ListStrays: describers, private.ReportEvidence: describers, private.ReportHealth: describers, private.DeleteStrays: {acl.Alter},
 	}
@@ -146,6 +147,8 @@ func TestMatrixOfOperations(t *testing.T) {
 				call := private.Call{Op: op, Version: row.highest}
 				if op == private.WriteSchemas {
 					call.For = visitorNamed("visitor")
+				} else if op == private.MirrorACLs {
+					call.Args = []byte(`{"ids":["a"]}`)
 				}
 				if _, err := f.callOperation(call); want(op) && err != nil || !want(op) && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 					t.Errorf("%s as %s: %v, want allowed: %v", op, f.sender.Principal, err, want(op))
