@@ -68,7 +68,11 @@ func (p *Partition) yield() error {
 	if !p.yielding.Load() {
 		return nil
 	}
-	if err := yieldLog(p.Log(), p.Tier()); err != nil {
+	t := p.Tier()
+	if p.superseded() { // the pointer can be a later leader's, and an emptied log would follow that one without its producers
+		return nil
+	}
+	if err := yieldLog(p.Log(), t); err != nil {
 		return fmt.Errorf("partition %s-%d cannot continue its tier: %w", p.topic, p.id, err)
 	}
 	p.mu.Lock()
@@ -78,6 +82,12 @@ func (p *Partition) yield() error {
 	err := p.lead(p.state)
 	p.advance(0)
 	return err
+}
+
+// superseded reports whether the newest metadata has a leader epoch that is not applied yet.
+func (p *Partition) superseded() bool {
+	t, ok := p.newest().TopicByID(p.TopicID())
+	return ok && int(p.id) < len(t.Partitions) && t.Partitions[p.id].LeaderEpoch > p.State().LeaderEpoch
 }
 
 func yieldLog(log *logstore.Log, t tier.Pointer) error {

@@ -1,0 +1,54 @@
+package replica
+
+import (
+	"log/slog"
+	"testing"
+	"time"
+
+	"blumfeld/controller"
+	"blumfeld/controller/metadata"
+	"blumfeld/controller/store"
+	"blumfeld/internal/tier"
+	"blumfeld/logstore"
+	"blumfeld/logstore/vfs"
+)
+
+// TestLateLeaderKeepsItsLog lets a broker apply its election when its successor has uploaded records already.
+func TestLateLeaderKeepsItsLog(t *testing.T) {
+	d, kv, logger := openDir(t, vfs.NewMem(time.Now)), store.NewMem(), slog.New(slog.DiscardHandler)
+	defer d.Close()
+	c := controller.New(kv, controller.Options{NodeID: self, Logger: logger})
+	succeed(t, c.Start(t.Context()))
+	defer c.Close()
+	_, err := c.RegisterBroker(t.Context(), metadata.Broker{ID: self})
+	succeed(t, err)
+	results, rev := c.CreateTopics(t.Context(), []controller.NewTopic{{Name: "t", Partitions: 1, ReplicationFactor: 1}}, false)
+	succeed(t, results[0].Err)
+	image, err := c.WaitRevision(t.Context(), rev)
+	succeed(t, err)
+	set := NewSet(SetOptions{NodeID: self, Dirs: []*logstore.Dir{d}, Logger: logger,
+		RecoveryThreads: func(*metadata.Image) int { return 1 },
+		Settings:        func(*metadata.Image, *metadata.Topic) Settings { return Settings{logstore.DefaultConfig(), 1} },
+		Newest:          func() (*metadata.Image, <-chan struct{}) { return c.Image(), nil },
+	})
+	defer set.Stop()
+	set.Apply(image)
+	p, err := set.Get("t", 0)
+	succeed(t, err)
+	mustAppend(t, p)
+
+	_, upload := image.SetTier(p.TopicID(), 0, tier.Pointer{Stamp: tier.Stamp{LeaderEpoch: 2}, Summary: tier.Summary{Span: tier.Span{End: 5}, LastEpoch: 2}})
+	rev, _, err = kv.Txn(t.Context(), nil, []store.Op{upload, store.Put(metadata.PartitionKey(p.TopicID(), 0), state(2, 2, self, 2).Encode())})
+	succeed(t, err)
+	_, err = c.WaitRevision(t.Context(), rev)
+	succeed(t, err)
+	apply(t, p, state(self, 1, self, 2))
+	succeed(t, p.YieldToTier())
+	if at := p.Log().Offsets(); at.LogStart != 0 || at.LogEnd != 1 || p.CheckLeader(1) == nil {
+		t.Errorf("the late leader has %+v and answers %v, want its record and a refusal", at, p.CheckLeader(1))
+	}
+	apply(t, p, state(self, 3, self, 2))
+	if at := p.Log().Offsets(); at.LogStart != 5 || p.CheckLeader(3) != nil {
+		t.Errorf("the current leader has %+v and answers %v, want it to serve from offset 5", at, p.CheckLeader(3))
+	}
+}
