@@ -96,7 +96,11 @@ type newStart struct {
 // leastTierWait lets a request with a short timeout take effect, as it does in other topics.
 const leastTierWait = 5 * time.Second
 
-func isTiered(p *replica.Partition) bool { return p.Log().Config().Tiered || p.Tier().Live() }
+// isTiered includes a tier that is off: after a restore the bucket can have a newer manifest, which must not bring deleted records back.
+func isTiered(p *replica.Partition) bool {
+	t := p.Tier()
+	return p.Log().Config().Tiered || t.Live() || t.Off || t.Start > 0
+}
 
 // deleteTiered moves the starts of the tiered partitions, and returns all that have not failed. The metadata comes first: a local start
 // alone only says that the records are in the bucket.

@@ -124,11 +124,13 @@ func TestSameSteps(t *testing.T) {
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {
-	for name, seed := range map[string]uint64{
-		"the longest log has missed a deletion":          170822291041606,
-		"a topic is created again while a list is empty": 155296347431167,
+	for name, o := range map[string]Options{
+		"the longest log has missed a deletion":          {Seed: 170822291041606},
+		"a topic is created again while a list is empty": {Seed: 155296347431167},
+		"a replaced leader yields to the tier":           {Seed: 3383, Tiered: true},
+		"records are deleted while the tier is off":      {Seed: 7518, Tiered: true},
 	} {
-		if err := Run(Options{Seed: seed}); err != nil {
+		if err := Run(o); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
