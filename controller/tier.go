@@ -15,6 +15,16 @@ import (
 //
 // Errors: those of `edit`; FencedLeaderEpoch; RequestTimedOut if ctx ended, and then the change can still happen.
 func (c *Controller) MoveTier(ctx context.Context, topic [16]byte, partition, epoch, nextEpoch int32, edit func(tier.Pointer) (tier.Pointer, error)) error {
+	return c.moveTier(ctx, topic, partition, epoch, nextEpoch, false, edit)
+}
+
+// ForkTier is MoveTier into a new leader epoch, in which the leader gives up its log. As after an unclean election, no other replica may
+// lead before it has followed.
+func (c *Controller) ForkTier(ctx context.Context, topic [16]byte, partition, epoch, nextEpoch int32, edit func(tier.Pointer) (tier.Pointer, error)) error {
+	return c.moveTier(ctx, topic, partition, epoch, nextEpoch, true, edit)
+}
+
+func (c *Controller) moveTier(ctx context.Context, topic [16]byte, partition, epoch, nextEpoch int32, alone bool, edit func(tier.Pointer) (tier.Pointer, error)) error {
 	rev, err := c.update(ctx, func(img *metadata.Image) ([]store.Cond, []store.Op, error) {
 		t, ok := img.TopicByID(topic)
 		if !ok || int(partition) >= len(t.Partitions) {
@@ -32,6 +42,9 @@ func (c *Controller) MoveTier(ctx context.Context, topic [16]byte, partition, ep
 		}
 		if nextEpoch > epoch {
 			p.LeaderEpoch, p.PartitionEpoch = nextEpoch, p.PartitionEpoch+1
+			if alone {
+				p.ISR, p.ELR, p.ELRMin, p.LastKnownELR, p.Crashed = []int32{p.Leader}, nil, 0, nil, nil
+			}
 			ops = append(ops, store.Put(key, p.Encode()))
 		}
 		return conds, ops, err

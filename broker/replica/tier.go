@@ -72,7 +72,7 @@ func (p *Partition) yield() error {
 	if p.superseded() { // the pointer can be a later leader's, and an emptied log would follow that one without its producers
 		return nil
 	}
-	if err := yieldLog(p.Log(), t); err != nil {
+	if err := p.yieldLog(t); err != nil {
 		return fmt.Errorf("partition %s-%d cannot continue its tier: %w", p.topic, p.id, err)
 	}
 	p.mu.Lock()
@@ -90,17 +90,26 @@ func (p *Partition) superseded() bool {
 	return ok && int(p.id) < len(t.Partitions) && t.Partitions[p.id].LeaderEpoch > p.State().LeaderEpoch
 }
 
-func yieldLog(log *logstore.Log, t tier.Pointer) error {
+// Continues reports whether a leader with this pointer would keep its log.
+func (p *Partition) Continues(t tier.Pointer) (bool, error) {
+	log := p.Log()
 	continues := continuesTier(log, t)
 	if continues && t.Adopted && t.HasRecords() && log.Offsets().LogStart < t.End {
 		s, err := log.Read(t.End-1, t.End, 0, true)
 		last, readErr := s.AppendTo(nil)
 		if s.Release(); err != nil || readErr != nil {
-			return cmp.Or(err, readErr)
+			return false, cmp.Or(err, readErr)
 		}
 		continues = len(last) > 0 && batch.Batch(last).CRC() == t.LastCRC
 	}
-	if continues {
+	return continues, nil
+}
+
+func (p *Partition) yieldLog(t tier.Pointer) error {
+	log := p.Log()
+	if continues, err := p.Continues(t); err != nil {
+		return err
+	} else if continues {
 		return raiseStart(log, t.Start)
 	}
 	if t.Adopted { // this leader may have acknowledged other records before it saw the bucket

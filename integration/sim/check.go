@@ -305,7 +305,9 @@ func (h *history) change(c *cluster, image *metadata.Image, next metadata.Partit
 // registration. The new process ends this leadership before it opens any log, see Controller.ReportLogs.
 func (h *history) lastResort(c *cluster, image *metadata.Image, last, next metadata.PartitionState) {
 	for _, id := range slices.Concat(last.ISR, last.ELR) {
-		if !c.node(id).abrupt {
+		// A user has elected a replica without a log, which has not begun to lead. It cannot tell that from a second loss.
+		noLog := len(h.trusted) == 0 && !h.trusts(c.node(id)) && c.node(id).lostLogs && slices.Contains(next.Awaited, id)
+		if !c.node(id).abrupt && !noLog {
 			c.fail("%s: broker %d has all committed records, but the metadata forgets this: %+v", c.name(h.at), id, next)
 		}
 	}

@@ -27,6 +27,24 @@ func (h *history) trusts(n *node) bool { return h.rewinds == 0 || h.trusted[n.id
 // outdated reports whether a client has sent its request before the last rewind, or to a leader from before.
 func (h *history) outdated(v leaderView) bool { return v.rewinds != h.rewinds || v.epoch < h.floor }
 
+// seam returns the offset from which a log replaces the archive. A deletion can end inside a batch, whose deleted offsets can have other
+// records in the bucket.
+func (h *history) seam(c *cluster, partition hosted) int64 {
+	at := partition.Log().Offsets()
+	if at.LogStart > h.start || at.LogStart == at.LogEnd {
+		return at.LogStart
+	}
+	s, err := partition.Log().Read(at.LogStart, at.LogEnd, 0, true)
+	c.must(err)
+	defer s.Release()
+	records, err := s.AppendTo(nil)
+	c.must(err)
+	if first := c.split(records); len(first) > 0 {
+		return min(at.LogStart, first[0].base)
+	}
+	return at.LogStart
+}
+
 // admit reports whether the checks apply to a replica. The first leader after a rewind decides what is left of the history.
 func (h *history) admit(p *process, partition hosted) bool {
 	if h.trusts(p.node) {
@@ -43,7 +61,7 @@ func (h *history) admit(p *process, partition hosted) bool {
 	}
 	if len(h.trusted) == 0 {
 		p.c.note("%s continues with the log of broker %d: %+v", p.c.name(h.at), p.node.id, at)
-		h.batches = slices.Clone(h.covered[:len(h.covered)-len(since(h.covered, at.LogStart))])
+		h.batches = slices.Clone(h.covered[:len(h.covered)-len(since(h.covered, h.seam(p.c, partition)))])
 		h.end, h.seams = at.LogStart, append(h.seams, at.LogEnd)
 		clear(h.offsets)
 	}

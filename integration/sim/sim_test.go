@@ -129,6 +129,9 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 		"a topic is created again while a list is empty": {Seed: 155296347431167},
 		"a replaced leader yields to the tier":           {Seed: 3383, Tiered: true},
 		"records are deleted while the tier is off":      {Seed: 7518, Tiered: true},
+		"an elected replica restarts without a log":      {Seed: 4681, Tiered: true},
+		"a log starts inside a batch of another history": {Seed: 8233, Tiered: true},
+		"a follower has records that its leader gave up": {Seed: 1000427, Tiered: true, Only: []Fault{SwitchOff, Restore, RollBack, StoreDown, SwitchOff, Restore}},
 	} {
 		if err := Run(o); err != nil {
 			t.Errorf("%s: %v", name, err)

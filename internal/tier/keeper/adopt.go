@@ -45,9 +45,16 @@ func (t *term) adopt(ctx context.Context, v view) error {
 	case m.Stamp.Generation > t.owner().Generation:
 		return tier.ErrTakenOver
 	}
+	move := t.o.Controller.MoveTier
+	if continues, err := t.p.Continues(v.at.Adopt(m)); err != nil {
+		return err
+	} else if !continues {
+		move = t.o.Controller.ForkTier
+	}
 	t.o.Logger.Info("the bucket is ahead of the metadata, and its manifest is adopted", "topic", t.p.Topic(), "partition", t.p.ID(), "end", m.End)
 	// In the new leader epoch, the replica compares its log with the pointer.
-	return cmp.Or(t.swap(ctx, v.at.Stamp, t.epochAbove(highest), func(at tier.Pointer) tier.Pointer { return at.Adopt(m) }), errOvertaken)
+	edit := t.inEdition(t.p, ifStamp(v.at.Stamp, func(at tier.Pointer) tier.Pointer { return at.Adopt(m) }))
+	return cmp.Or(move(ctx, t.p.TopicID(), t.p.ID(), t.epoch, t.epochAbove(highest), edit), errOvertaken)
 }
 
 // abandoned reports whether the writer of a higher manifest did not get to move the pointer. The direct successor of a pointer was perhaps

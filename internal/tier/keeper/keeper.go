@@ -77,13 +77,19 @@ func (k *Keeper) DeleteRecords(ctx context.Context, p *replica.Partition, leader
 	})
 }
 
-func (k *Keeper) move(ctx context.Context, p *replica.Partition, epoch, nextEpoch int32, edit func(tier.Pointer) (tier.Pointer, error)) error {
-	return k.o.Controller.MoveTier(ctx, p.TopicID(), p.ID(), epoch, nextEpoch, func(at tier.Pointer) (tier.Pointer, error) {
+func (k *Keeper) move(ctx context.Context, p *replica.Partition, epoch, nextEpoch int32, edit pointerEdit) error {
+	return k.o.Controller.MoveTier(ctx, p.TopicID(), p.ID(), epoch, nextEpoch, k.inEdition(p, edit))
+}
+
+type pointerEdit = func(tier.Pointer) (tier.Pointer, error)
+
+func (k *Keeper) inEdition(p *replica.Partition, edit pointerEdit) pointerEdit {
+	return func(at tier.Pointer) (tier.Pointer, error) {
 		if k.o.Controller.Image().Edition(p.TopicID(), p.ID()) != p.Edition() { // after a deletion, the id and the epoch can both return
 			return at, kerr.FencedLeaderEpoch
 		}
 		return edit(at)
-	})
+	}
 }
 
 // Status says how the uploads of a partition are doing.

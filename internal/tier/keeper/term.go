@@ -158,10 +158,14 @@ func unchanged(at tier.Pointer) tier.Pointer { return at }
 
 // swap changes the pointer if it still has the stamp `from`, and gives the partition a leader epoch.
 func (t *term) swap(ctx context.Context, from tier.Stamp, epoch int32, edit func(tier.Pointer) tier.Pointer) error {
-	return t.move(ctx, t.p, t.epoch, epoch, func(at tier.Pointer) (tier.Pointer, error) {
+	return t.move(ctx, t.p, t.epoch, epoch, ifStamp(from, edit))
+}
+
+func ifStamp(from tier.Stamp, edit func(tier.Pointer) tier.Pointer) pointerEdit {
+	return func(at tier.Pointer) (tier.Pointer, error) {
 		if at.Stamp != from {
 			return at, errOvertaken
 		}
 		return edit(at), nil
-	})
+	}
 }
