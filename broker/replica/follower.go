@@ -54,7 +54,7 @@ func (p *Partition) NextFetch() (next Position, ok bool) {
 		// After a power failure, the follower first asks the leader whether its older records are right.
 		next.Offset = from
 		next.LastEpoch, _ = p.Log().EpochAt(from - 1)
-	} else if p.mayHaveForked() {
+	} else if p.mayHaveForked() || p.agreement == asking {
 		next.Offset--
 	} else if s.Copy.Foreign() { // its epochs stay far below the partition's, and it can leave the ISR before the answer comes
 		p.unforkedIn = s.LeaderEpoch
@@ -90,6 +90,10 @@ func (p *Partition) appendFetched(leaderEpoch int32, records []byte, highWaterma
 	}
 	if p.mayHaveForked() {
 		return -1, p.compareLast(leaderEpoch, records)
+	}
+	if p.agreement == asking { // the fetch was not at the log end
+		p.agreement = unproved
+		return -1, ErrComparing
 	}
 	if follow.IsObsolete(followersView(log), logStart, p.agrees(leaderEpoch, logStart)) {
 		defer p.waiters.notify(0)
@@ -130,6 +134,7 @@ const (
 	unproved agreement = iota
 	diverged           // the last answer has caused a truncation, and more can follow
 	agreed
+	asking // the log ends at the leader's start, and a fetch below it asks for the producers
 )
 
 // agrees notes an answer, and reports whether the log has only records that the leader has or had. Such a log need not be replaced when the
@@ -252,6 +257,9 @@ func (p *Partition) restart(leaderEpoch int32, logStart int64, producers []byte)
 		return ErrComparing
 	}
 	start, ok := follow.RestartAt(followersView(log), logStart)
+	if p.agreement == asking {
+		p.agreement, ok = unproved, ok || logStart == log.Offsets().LogEnd
+	}
 	if !ok {
 		return fmt.Errorf("partition %s-%d ends at offset %d, and the leader's log starts at offset %d, but the leader refuses to continue: %w",
 			p.topic, p.id, log.Offsets().LogEnd, logStart, kerr.OffsetOutOfRange)

@@ -147,6 +147,9 @@ func (p *Partition) emptyAt(start int64) error {
 		return log.TruncateFullyAndStartAt(start)
 	case log.Offsets().HighWatermark >= start && countedOn(p.State(), p.nodeID):
 		return keepOnlyProducers(log, start)
+	case log.Offsets().LogEnd == start && countedOn(p.State(), p.nodeID): // it can be elected before the answer, so its log stays
+		p.agreement = asking
+		return ErrComparing
 	default: // its own can be wrong, and a fetch below the start brings the leader's
 		return cmp.Or(log.TruncateFullyAndStartAt(start-1), ErrComparing)
 	}

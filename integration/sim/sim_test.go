@@ -124,6 +124,7 @@ func TestSameSteps(t *testing.T) {
 }
 
 func TestSeedsThatHaveFailed(t *testing.T) {
+	oldMetadata := []Fault{SwitchOff, Restore, RollBack, StoreDown, SwitchOff, Restore}
 	for name, o := range map[string]Options{
 		"the longest log has missed a deletion":          {Seed: 170822291041606},
 		"a topic is created again while a list is empty": {Seed: 155296347431167},
@@ -131,7 +132,8 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 		"records are deleted while the tier is off":      {Seed: 7518, Tiered: true},
 		"an elected replica restarts without a log":      {Seed: 4681, Tiered: true},
 		"a log starts inside a batch of another history": {Seed: 8233, Tiered: true},
-		"a follower has records that its leader gave up": {Seed: 1000427, Tiered: true, Only: []Fault{SwitchOff, Restore, RollBack, StoreDown, SwitchOff, Restore}},
+		"a follower has records that its leader gave up": {Seed: 1000427, Tiered: true, Only: oldMetadata},
+		"an in-sync follower asks for the producers":     {Seed: 1000732, Tiered: true, Only: oldMetadata},
 	} {
 		if err := Run(o); err != nil {
 			t.Errorf("%s: %v", name, err)
