@@ -135,7 +135,11 @@ func (s *Set) RaiseStart(t *metadata.Topic, partition int32, least int64) int64 
 	if err != nil || p.history != t.Partitions[partition].History {
 		return least
 	}
-	if err := raiseStart(p.Log(), least); err != nil {
+	start := least
+	if at := p.Tier(); at.HasRecords() && least <= at.End { // uploaded records stay: they show whether this log continues the tier
+		start = min(least, at.Start)
+	}
+	if err := raiseStart(p.Log(), start); err != nil {
 		s.opts.Logger.Warn("deleted records can return, because the log start cannot be saved", "topic", t.Name, "partition", partition, "err", err)
 	}
 	return max(least, p.Log().Offsets().LogStart)

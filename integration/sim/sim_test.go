@@ -131,7 +131,7 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 		"a replaced leader yields to the tier":           {Seed: 3383, Tiered: true},
 		"records are deleted while the tier is off":      {Seed: 7518, Tiered: true},
 		"an elected replica restarts without a log":      {Seed: 4681, Tiered: true},
-		"a log starts inside a batch of another history": {Seed: 8233, Tiered: true},
+		"the longest log does not continue the tier":     {Seed: 5440, Tiered: true},
 		"a follower has records that its leader gave up": {Seed: 1000427, Tiered: true, Only: oldMetadata},
 		"an in-sync follower asks for the producers":     {Seed: 1000732, Tiered: true, Only: oldMetadata},
 	} {
