@@ -13,6 +13,14 @@ import (
 // and new records may get the offsets of lost records.
 func (d *Dir) HadCleanShutdown() bool { return d.cleanShutdown }
 
+// MarkRunning removes the clean-shutdown file now, not at the first change.
+func (d *Dir) MarkRunning() error {
+	if err := d.usable(); err != nil {
+		return err
+	}
+	return d.removeCleanShutdownFile()
+}
+
 // removeCleanShutdownFile is called before the first change in the directory. If the process then stops without Close,
 // the next start does not find the file and recovers the logs. If the directory is only read, the file stays and
 // nothing is synced.

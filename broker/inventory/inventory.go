@@ -70,6 +70,12 @@ func (v *Inventory) SaveEpoch(epoch int64) error {
 		if d.offline() {
 			continue
 		}
+		// Or a snapshot from before the first write would pass for the clean end of this run, and lead without its records.
+		if d.HadCleanShutdown() {
+			if err := d.MarkRunning(); err != nil && !d.offline() {
+				return err
+			}
+		}
 		if err := d.write(epochFile, strconv.AppendInt(nil, epoch, 10)); err != nil && !d.offline() {
 			return err
 		}
