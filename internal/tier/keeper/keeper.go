@@ -63,7 +63,9 @@ func New(o Options) *Keeper {
 	if o.PageEntries == 0 {
 		o.PageEntries = 64
 	}
-	return &Keeper{o: o, terms: make(map[*replica.Partition]*term)}
+	k := &Keeper{o: o, terms: make(map[*replica.Partition]*term)}
+	k.sequence.Store(max(o.Now().UnixMilli(), 0)) // both epochs can repeat after all machines have returned to a snapshot
+	return k
 }
 
 // DeleteRecords moves the start of a tiered partition for good. It does not need the bucket.
