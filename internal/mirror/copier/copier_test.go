@@ -299,3 +299,14 @@ func TestForcedPromotionAbortsOpenTransactions(t *testing.T) {
 		}
 	})
 }
+
+func TestFailingLaneClosesItsSession(t *testing.T) {
+	eachSource(t, mirror.Spec{}, func(s *site) {
+		s.after(abc)
+		s.after(func(f *fakeSource) { f.epoch = mirror.MaxEpoch + 1; abc(f) })
+		s.want(0, 3, "")
+		if s.halt(); s.source.asked != nil {
+			s.t.Fatal("the source still has the fetch session")
+		}
+	})
+}

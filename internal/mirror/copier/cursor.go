@@ -12,7 +12,7 @@ import (
 	"blumfeld/protocol/batch"
 )
 
-// blindFor is how long a topic without an id may go unwatched. After that, it can be another one.
+// blindFor is how long a topic that is fetched by name may go unwatched. After that, it can be another one.
 const blindFor = 5 * time.Second
 
 // cursor is a track in one leader epoch of the source. Only its lane uses it.
@@ -44,7 +44,7 @@ func (n *lane) take(ctx context.Context, c *cursor, p *kmsg.FetchResponseTopicPa
 		n.unpaid += len(p.RecordBatches)
 	}
 	end := c.end()
-	if c.sourceID == [16]byte{} && c.compared && !c.seen.IsZero() && time.Since(c.seen) > blindFor && p.LogStartOffset < end && c.next == end {
+	if n.session.version <= lastByName && c.compared && !c.seen.IsZero() && time.Since(c.seen) > blindFor && p.LogStartOffset < end && c.next == end {
 		c.next, c.compared, c.seen = end-1, false, time.Time{}
 		return nil
 	}

@@ -117,6 +117,10 @@ func (s *fakeSource) Ask(ctx context.Context, _ int32, r kmsg.Request) (kmsg.Res
 }
 
 func (s *fakeSource) fetch(r *kmsg.FetchRequest) *kmsg.FetchResponse {
+	if r.SessionEpoch < 0 && len(r.Topics) == 0 {
+		s.asked = nil
+		return new(kmsg.FetchResponse)
+	}
 	if r.SessionEpoch > 0 && s.asked == nil {
 		return &kmsg.FetchResponse{ErrorCode: kerr.FetchSessionIDNotFound.Code}
 	}
@@ -136,6 +140,9 @@ func (s *fakeSource) fetch(r *kmsg.FetchRequest) *kmsg.FetchResponse {
 		}
 	}
 	out := &kmsg.FetchResponse{SessionID: 1}
+	if s.id != [16]byte{} {
+		out.Version = lastByName + 1
+	}
 	if now := [2]int64{s.start, s.end}; r.SessionEpoch <= 0 || now != s.told || p.ErrorCode != 0 || len(p.RecordBatches) > 0 {
 		s.told, out.Topics = now, []kmsg.FetchResponseTopic{{Topic: "t", Partitions: []kmsg.FetchResponseTopicPartition{p}}}
 	}

@@ -62,6 +62,9 @@ func (n *lane) run(ctx context.Context) {
 		n.arrivals, n.closed = nil, closed
 		n.mu.Unlock()
 		if closed {
+			if n.session.epoch = -1; n.session.id != 0 { // the source has room for few sessions
+				_, _ = n.fetch(ctx, n.session.request(0))
+			}
 			return
 		}
 		if len(arrivals) > 0 {

@@ -11,6 +11,7 @@ const (
 	fetchBytes     = 8 << 20
 	partitionBytes = 4 << 20
 	fetchWaitMs    = 500
+	lastByName     = 12 // version of Fetch; Kafka 2.8 and 3.0 have topic ids, but no later one
 )
 
 type place struct {
@@ -21,6 +22,7 @@ type place struct {
 // session is a fetch session (KIP-227): after the first request, both sides name only the partitions that have changed.
 type session struct {
 	id, epoch int32 // the epoch 0 begins a session, and -1 asks for none
+	version   int16 // of the last response
 	cursors   map[place]*cursor
 	names     map[[16]byte]string // of the topics in the source's session
 	forgotten []*cursor
@@ -43,7 +45,7 @@ func (s *session) remove(c *cursor) {
 // fetchByName is a fetch for topics without ids.
 type fetchByName struct{ *kmsg.FetchRequest }
 
-func (fetchByName) MaxVersion() int16 { return 12 }
+func (fetchByName) MaxVersion() int16 { return lastByName }
 
 // request returns the next fetch. Its order is random, so a source without sessions starves no partition.
 func (s *session) request(maxBytes int32) kmsg.Request {
@@ -84,7 +86,7 @@ func (s *session) request(maxBytes int32) kmsg.Request {
 
 // answers takes a response, and yields its partitions. It skips those that were not asked for at their current offset.
 func (s *session) answers(out *kmsg.FetchResponse) iter.Seq2[*cursor, *kmsg.FetchResponseTopicPartition] {
-	if s.id = out.SessionID; s.id == 0 {
+	if s.id, s.version = out.SessionID, out.Version; s.id == 0 {
 		s.epoch = 0
 	} else {
 		s.epoch = s.epoch%math.MaxInt32 + 1
