@@ -29,7 +29,9 @@ func testSample(t *testing.T) {
 	source := startWith(t, nil, func(c *Config) { c.Topics, _ = config.ParseNewTopics("orders:1,payments:1,logs:1") })
 	source.dial().write("orders", 0, rawclient.Batch(1, 10))
 	sample := func(topics ...string) func(*Config) {
-		return func(c *Config) { c.Network, c.Mirror = source.net, &mirror.Spec{From: []string{source.addr}, Topics: topics} }
+		return func(c *Config) {
+			c.Network, c.Mirror = source.net, &mirror.Spec{From: []string{source.addr}, Topics: topics}
+		}
 	}
 	has := func(r *running, topics int) *running {
 		t.Helper()
