@@ -29,7 +29,9 @@ func GeneratePair(seed uint64, tiered bool) Script {
 	p.second = p.standby
 	moves := 1 + r.IntN(2)
 	for range moves {
+		p.age(p.home)
 		p.add(Step{Action: "mirror"})
+		p.age(p.standby)
 		p.standby.topics, p.paused, p.promoted = slices.Clone(p.home.topics), false, nil
 		for range 6/moves + r.IntN(3) {
 			if r.IntN(3) == 0 {
@@ -55,6 +57,13 @@ func (p *pairPlan) check() Step {
 	p.home.check()
 	p.paused = false
 	return p.standby.check()
+}
+
+// age lets the next commands meet records that only the bucket has.
+func (p *pairPlan) age(side *plan) {
+	if side.Tiered {
+		p.add(Step{Action: "age", Second: side == p.second})
+	}
 }
 
 // befall adds an action on one cluster. It makes a restore likely, because that can undo a step of the mirror.

@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
-
-	"blumfeld/integration/wait"
 )
 
 // pair is the two clusters of a history. Each has its own load and ledger, for the topics that it owns.
@@ -106,7 +104,10 @@ func (p *pair) check() {
 	p.insist("f", func() error {
 		source, copies, err := p.tend()
 		if err == nil {
-			err = errors.Join(copies.equal(source), p.groupIsCopied(source), p.standby.switchOn())
+			err = copies.equal(source)
+		}
+		if err == nil {
+			err = errors.Join(p.standby.switchOn(), p.standby.retry(longRound, func() error { return p.groupIsCopied(source) }))
 		}
 		if err == nil {
 			err = p.settleStrays(copies, func(string) bool { return true })
@@ -245,7 +246,6 @@ func (p *pair) promote(step Step) error {
 	} else {
 		p.swap(force)
 	}
-	to.must(to.retry(wait.Limit, to.switchOn))
 	to.check()
 	return nil
 }
