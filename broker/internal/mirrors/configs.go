@@ -17,15 +17,14 @@ import (
 
 type sourceConfig = kmsg.DescribeConfigsResponseResourceConfig
 
-const (
-	policyKey     = "cleanup.policy"
-	tombstonesKey = "delete.retention.ms"
-	maxValue      = 100 // bytes; all copied values are numbers or words
-)
+const maxValue = 100 // bytes; all copied values are numbers or words
 
 // keepsRecords reports whether a key decides which records stay. A copy has these keys even if our defaults are the same today.
 func keepsRecords(key string) bool {
-	return slices.Contains([]string{policyKey, tombstonesKey, "retention.ms", "retention.bytes", "min.compaction.lag.ms"}, key)
+	return slices.Contains([]string{
+		config.TopicCleanupPolicy.Name(), config.TopicDeleteRetentionMs.Name(), config.TopicRetentionMs.Name(), config.TopicRetentionBytes.Name(),
+		config.TopicMinCompactionLagMs.Name(),
+	}, key)
 }
 
 // travels is false for the keys about a cluster's replicas, its storage or its vendor.
@@ -36,7 +35,7 @@ func travels(key string) bool {
 
 // removesMore reports whether a change can remove a record that would have stayed.
 func removesMore(key, from, to string) bool {
-	if key == policyKey {
+	if key == config.TopicCleanupPolicy.Name() {
 		return slices.ContainsFunc([]string{"compact", "delete"}, func(way string) bool { return strings.Contains(to, way) && !strings.Contains(from, way) })
 	}
 	return keepsRecords(key) && limit(to) < limit(from)
@@ -68,12 +67,12 @@ func newConfigurer(spec mirror.Spec, values config.Values) configurer {
 
 // wish returns what makes a topic behave like the source's, and the keys of that topic that are left out.
 func (c configurer) wish(topic string, theirs []sourceConfig) (wish map[string]string, omitted []string) {
-	wish = map[string]string{"retention.ms": "-1", "retention.bytes": "-1"} // unless the source tells a valid limit
-	splitLimits := slices.ContainsFunc(theirs, func(e sourceConfig) bool { return e.Name == "message.timestamp.after.max.ms" })
+	wish = map[string]string{config.TopicRetentionMs.Name(): "-1", config.TopicRetentionBytes.Name(): "-1"} // unless the source tells a valid limit
+	splitLimits := slices.ContainsFunc(theirs, func(e sourceConfig) bool { return e.Name == config.TopicMessageTimestampAfterMaxMs.Name() })
 	for _, e := range theirs {
 		keys, own := []string{e.Name}, e.Source == kmsg.ConfigSourceDynamicTopicConfig
 		if e.Name == "message.timestamp.difference.max.ms" && !splitLimits { // before Kafka 3.6
-			keys = []string{"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"}
+			keys = []string{config.TopicMessageTimestampBeforeMaxMs.Name(), config.TopicMessageTimestampAfterMaxMs.Name()}
 		}
 		for _, key := range keys {
 			_, overridden := c.spec.Configs[key]

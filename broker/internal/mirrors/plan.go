@@ -272,7 +272,7 @@ func (p *planner) checkTopics(ctx context.Context) {
 			continue
 		}
 		configs, now := c.follow(t.Name, theirs[t.Name], nil, taken{Anew: true})
-		if list, told := theirs[t.Name]; told && len(list) == 0 && p.Spec.Since == 0 && p.Spec.Configs[policyKey] == "" {
+		if list, told := theirs[t.Name]; told && len(list) == 0 && p.Spec.Since == 0 && p.Spec.Configs[config.TopicCleanupPolicy.Name()] == "" {
 			p.problems.add("rights", t.Name, "Give it DescribeConfigs on the topic.", "the login may not read the configuration, so retention and compaction are unknown")
 		} else {
 			p.warnings = append(p.warnings, now.Warnings...)
@@ -311,7 +311,7 @@ func (p *planner) checkCleaning(topic string, theirs []sourceConfig) {
 	}
 	configs, _ := configurer{}.wish(topic, theirs)
 	seconds := max(p.plan.Bytes, 0) / cmp.Or(p.Spec.Rate, usualRate)
-	if kept := limit(configs[tombstonesKey]); strings.Contains(configs[policyKey], "compact") && kept/1000-int64(usualGap.Seconds()) < seconds {
+	if kept := limit(configs[config.TopicDeleteRetentionMs.Name()]); strings.Contains(configs[config.TopicCleanupPolicy.Name()], "compact") && kept/1000-int64(usualGap.Seconds()) < seconds {
 		p.warnings.add("tombstones", topic, "Raise delete.retention.ms at the source until the promotion.",
 			"the copy can stop if it is behind for longer than delete.retention.ms, %d; the first pass takes about %d s", kept, seconds+1)
 	}
