@@ -207,6 +207,7 @@ var allowed = map[string][]string{
 	"compat/helm":           {},
 	"compat/jsonschema":     {"compat/report", "schema/codec", "schema/jsonschema"}, // the official test suite calls the validator directly
 	"compat/kafka":          {},
+	"compat/mirror":         {},
 	"compat/promises":       {},
 	"compat/registry":       {"compat/report"},
 	"compat/report":         {},
@@ -329,6 +330,7 @@ var allowedInTests = map[string][]string{
 	"broker/replica/isr":    {"integration/script"},
 	// A test checks that each version in ApiVersions has a test case in compat/differential/rows.
 	"compat/differential":       {"broker/api"},
+	"compat/mirror":             {"compat/broker", "compat/kafka", "integration/process", "internal/backoff", "internal/mirror", "security/certs"},
 	"compat/helm":               {"integration/namespace", "integration/process", "security/certs"},
 	"compat/promises":           {"integration/members", "integration/process", "integration/workload", "internal/listoffsets"}, // clients work during a rolling update
 	"broker/share":              {"integration/script"},
