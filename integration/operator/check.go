@@ -57,6 +57,9 @@ func (w *world) check() {
 			return fmt.Errorf("law (d): the status is well, but without %v", absent)
 		}
 		if len(s.unfinished()) > 0 {
+			if w.pair != nil { // only the next read ends the note about a failed one, and the load reads no copies
+				_, _ = w.readLogs(longRound)
+			}
 			return fmt.Errorf("law (d): the cluster does not finish: %v", s)
 		}
 		w.audit(s, r)
