@@ -94,6 +94,7 @@ type broker struct {
 	security string // has "TLS", "mTLS", "SASL"
 	versions *kversion.Versions
 	fetch    func(nc net.Conn, frame []byte) // replaces the write of an answer to Fetch
+	spoil    func(kmsg.Response)
 	brokers  int
 
 	mu   sync.Mutex
@@ -177,6 +178,9 @@ func (b *broker) answer(in kmsg.Request, session *sasl.Session) kmsg.Response {
 		for id := range int32(max(b.brokers, 1)) {
 			out.Brokers = append(out.Brokers, kmsg.MetadataResponseBroker{NodeID: id + 1, Host: "kafka", Port: 9091 + id})
 		}
+	}
+	if b.spoil != nil {
+		b.spoil(response)
 	}
 	return response
 }
