@@ -110,7 +110,9 @@ func (m *Manager) Known(name string) (problems []mirror.Note, since time.Time) {
 	if last == nil || err != nil {
 		return nil, since
 	}
-	grown := slices.DeleteFunc(j.warnings(last), func(n mirror.Note) bool { return n.Kind != kindGrew })
+	// Nobody has moved to a sample that was only forced, so its source is meant to go on.
+	expected := j.Spec.Since > 0 && len(j.topics(func(c *metadata.Copy) bool { return promoted(c) && !c.Forced })) == 0
+	grown := slices.DeleteFunc(j.warnings(last), func(n mirror.Note) bool { return n.Kind != kindGrew || expected })
 	return append(j.problems(last), grown...).short(), last.failingSince
 }
 

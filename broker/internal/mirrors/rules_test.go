@@ -71,7 +71,8 @@ func TestBoundsOfASourcesMetadata(t *testing.T) {
 		topic("epoch", 0, kmsg.MetadataResponseTopicPartition{LeaderEpoch: mirror.MaxEpoch + 1}),
 	}}
 	all := func(string, bool) bool { return true }
-	if s, err := readSurvey(nil, out, all); err != nil || fmt.Sprint(s.names) != "[good]" || len(s.unusable) != 6 {
+	out.Brokers = []kmsg.MetadataResponseBroker{{NodeID: 1}, {NodeID: 2}, {NodeID: 1, Host: "twice"}}
+	if s, err := readSurvey(nil, out, all); err != nil || fmt.Sprint(s.names) != "[good]" || len(s.unusable) != 6 || len(s.brokers) != 2 {
 		t.Errorf("%+v, %v", s, err)
 	}
 	for i := range maxPartitions / maxTopicPartitions {

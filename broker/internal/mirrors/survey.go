@@ -63,6 +63,7 @@ func readSurvey(client *source.Client, out *kmsg.MetadataResponse, chosen func(t
 		s.brokers = append(s.brokers, mirror.SourceBroker{ID: b.NodeID, Address: source.Text(net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))})
 	}
 	slices.SortFunc(s.brokers, func(a, b mirror.SourceBroker) int { return cmp.Compare(a.ID, b.ID) })
+	s.brokers = slices.CompactFunc(s.brokers, func(a, b mirror.SourceBroker) bool { return a.ID == b.ID }) // each would get the leader's whole request
 	partitions := 0
 	for _, t := range out.Topics {
 		if t.Topic == nil || !chosen(*t.Topic, t.IsInternal) {

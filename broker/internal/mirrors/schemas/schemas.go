@@ -100,6 +100,9 @@ func (k *keeper) poll(ctx context.Context, j *mirrors.Job, e *mirror.Extras) err
 		if _, err := k.look(ctx, e); err != nil { // the state of its partition tells whether that is a problem
 			warn(e, "schemas_unread", "", "%v", err)
 		}
+		if p, ok := j.Progress[mirrors.Place{Topic: topic}]; !ok || p.Reached < max(p.SourceEnd, 0) {
+			e.Schemas.Copied = -1 // the status would still show this number when the topic has caught up
+		}
 	}
 	return nil
 }
