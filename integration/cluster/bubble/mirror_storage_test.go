@@ -251,3 +251,16 @@ func TestOldMetadataAboutMirror(t *testing.T) {
 		})
 	}
 }
+
+func TestForcedPromotionLowersOffsetOfFormerLog(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startStoredPair(t, 1, false)
+		p.fork()
+		p.commitAt(p.dst, "billing", topic, 15)
+		p.resync(topic)
+		p.follow(1)
+		p.src.Kill(0)
+		p.promote(true)
+		p.awaitOffset("billing", topic, 6)
+	})
+}

@@ -20,8 +20,15 @@ import (
 func (c *Coordinators) Step() mirrors.Step {
 	return mirrors.Step{
 		Name: "groups", Plan: plan, AfterSeal: c.prove,
-		Poll:       func(ctx context.Context, j *mirrors.Job, e *mirror.Extras) error { return c.copy(ctx, j, e, false) },
-		BeforeSeal: func(ctx context.Context, j *mirrors.Job, e *mirror.Extras) error { return c.copy(ctx, j, e, true) },
+		Poll: func(ctx context.Context, j *mirrors.Job, e *mirror.Extras) error { return c.copy(ctx, j, e, false) },
+		BeforeSeal: func(ctx context.Context, j *mirrors.Job, e *mirror.Extras) error {
+			err := c.copy(ctx, j, e, true)
+			if err != nil && j.Force {
+				e.Warnings = append(e.Warnings, mirror.Note{Kind: "groups_unknown", Text: err.Error(), Remedy: "Reset each group that is beyond the end of a partition."})
+				return nil
+			}
+			return err
+		},
 	}
 }
 
@@ -85,12 +92,23 @@ func plan(ctx context.Context, j *mirrors.Job, p *mirror.Plan) error {
 
 // copy copies all that it can, even if it returns an error.
 func (c *Coordinators) copy(ctx context.Context, j *mirrors.Job, e *mirror.Extras, final bool) error {
-	if j.Source == nil || len(j.Topics) == 0 {
+	if len(j.Topics) == 0 {
 		return nil
 	}
 	v := newView(j)
-	failed := cmp.Or(c.read(ctx, v), v.readSource(ctx, final))
+	failed := c.read(ctx, v)
+	if j.Source != nil {
+		failed = cmp.Or(failed, v.readSource(ctx, final))
+	}
 	var changes []entry
+	for k, ours := range v.here {
+		// An offset of a log that was set aside must not skip the records that come after the promotion.
+		_, replaced := v.source[k]
+		state := copyOf(j.Image, k.Place)
+		if at, known := j.Progress[k.Place]; final && !replaced && known && state.Foreign() && ours.offset > at.End {
+			changes = append(changes, newEntry(k, ours.within(at), state.Began))
+		}
+	}
 	for k, theirs := range v.source {
 		state := copyOf(j.Image, k.Place)
 		at, known := j.Progress[k.Place]
