@@ -32,6 +32,7 @@ type servedRecord struct {
 	key, value     string
 	producer, time int64
 	epoch          int32
+	marker         bool
 }
 
 func (w *world) withClient(limit time.Duration, f func(context.Context, *kgo.Client) error) error {
@@ -75,7 +76,7 @@ func (l *servedLog) read(ctx context.Context, leader *kgo.Broker, tp txncheck.TP
 		}
 		got, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: at, KeepControlRecords: true}, p, kgo.DefaultDecompressor(), nil)
 		for _, r := range got.Records {
-			l.records[r.Offset] = servedRecord{string(r.Key), string(r.Value), r.ProducerID, r.Timestamp.UnixMilli(), r.LeaderEpoch}
+			l.records[r.Offset] = servedRecord{string(r.Key), string(r.Value), r.ProducerID, r.Timestamp.UnixMilli(), r.LeaderEpoch, r.Attrs.IsControl()}
 		}
 		if l.end = p.HighWatermark; got.Err != nil || next >= l.end {
 			return got.Err
@@ -140,6 +141,16 @@ func (l *servedLog) agrees(source *servedLog, tp txncheck.TP, end int64) error {
 	return nil
 }
 
+// onlyMarkersFrom holds after a cut. They come from a forced promotion, or on the way back from a transaction that this cluster had left open.
+func (l *servedLog) onlyMarkersFrom(offset int64) bool {
+	for ; offset < l.end; offset++ {
+		if !l.records[offset].marker {
+			return false
+		}
+	}
+	return true
+}
+
 func (l *servedLog) hasReplaced(offset int64, key string) bool {
 	_, has := l.records[offset]
 	for at := offset + 1; at < l.end && !has; at++ {
@@ -159,15 +170,15 @@ func (p *pair) glance() {
 // keep notes that a cluster has served records of the other one.
 func (l *ledger) keep(served map[int]place) {
 	for number, at := range served {
-		*l.entry(number) = write{to: at.TP, copied: at.Topic != compacted}
+		*l.entry(number) = write{to: at.TP, key: l.entry(number).key, copied: at.Topic != compacted}
 	}
 }
 
-// forget ends all claims to some topics.
+// forget ends all claims to some topics. The keys stay: an old disk can bring a record back, which then replaces others.
 func (l *ledger) forget(topics func(string) bool) {
 	for i, w := range l.writes {
 		if topics(w.to.Topic) {
-			l.writes[i] = write{}
+			l.writes[i] = write{to: w.to, key: w.key}
 		}
 	}
 }
@@ -228,7 +239,7 @@ func (p *pair) handOver(source, copies logs, shown proof, force bool) error {
 		case force && (!promoted || c != nil && c.topicID != l.topicID): // the source has created it too late
 		case !promoted || c == nil:
 			return fmt.Errorf("law (g): %v is not promoted", tp)
-		case c.end != cut && !(force && tp.Topic == transacted && c.end > cut):
+		case c.end != cut && !(tp.Topic == transacted && c.end > cut && c.onlyMarkersFrom(cut)):
 			return fmt.Errorf("law (g): %v ends at %d, but the proof says %d", tp, c.end, cut)
 		default:
 			if err := c.agrees(l, tp, cut); err != nil {
@@ -239,6 +250,11 @@ func (p *pair) handOver(source, copies logs, shown proof, force bool) error {
 	for number, at := range source.writes() {
 		if !force && from.entry(number).acked && at.offset >= cuts[at.TP] {
 			return fmt.Errorf("law (g): the promotion has cut off %s at offset %d of %v", value(number), at.offset, at.TP)
+		}
+	}
+	for number, w := range from.writes {
+		if e := to.entry(number); w.key != "" && e.key == "" {
+			e.to, e.key = w.to, w.key
 		}
 	}
 	for number := range copies.writes() {
@@ -307,5 +323,20 @@ func (w *world) leaveGroup() error {
 			return kerr.ErrorForCode(resp.ErrorCode)
 		}
 		return err
+	})
+}
+
+// createCoordinators makes the cluster create the topics of groups and transactions.
+func (w *world) createCoordinators() error {
+	return w.withClient(longRound, func(ctx context.Context, cl *kgo.Client) error {
+		for kind := range int8(2) {
+			resp, err := (&kmsg.FindCoordinatorRequest{CoordinatorKey: group, CoordinatorType: kind}).RequestWith(ctx, cl)
+			if err != nil {
+				return err
+			} else if resp.ErrorCode != 0 {
+				return kerr.ErrorForCode(resp.ErrorCode)
+			}
+		}
+		return nil
 	})
 }

@@ -231,6 +231,9 @@ func (p *pair) promote(step Step) error {
 			_, _, cause := p.tend()
 			return errors.Join(err, cause)
 		}
+		if source, err = from.readLogs(longRound); err != nil { // the promotion can have waited for a marker
+			return err
+		}
 		if copies, err = to.readLogs(longRound); err != nil {
 			return err
 		}

@@ -56,7 +56,7 @@ func (w *world) backUp(first *node) (err error) {
 	file := filepath.Join(w.Dir, fmt.Sprint("backup", w.load.step))
 	for _, n := range append([]*node{first}, except(w.members(), first)...) {
 		if _, err = w.runOn(n, "backup", file); err == nil {
-			w.backup = file
+			w.backup, w.passwordLost = file, false
 			break
 		}
 	}
@@ -89,6 +89,9 @@ func (w *world) rebuild(first *node, command ...string) error {
 	}
 	if _, err := w.runOn(first, w.asOwner(first, command...)...); err != nil {
 		w.fail(fmt.Errorf("law (d): the metadata is lost, and %s fails: %w", command[0], err))
+	}
+	if command[0] == "restore" && w.passwordLost { // docs/backup.md
+		w.must(os.RemoveAll(first.path(login)))
 	}
 	w.gather(first)
 	return nil

@@ -68,6 +68,8 @@ type world struct {
 	secure bool
 	moved  bool   // a node has got a new address, so each start names all others
 	backup string // the newest file
+	// passwordLost says that no disk has the password of the backup's admin.
+	passwordLost bool
 
 	tiering   bool // some topics are switched to the tier
 	storeDown bool
@@ -149,7 +151,9 @@ func (w *world) setUp() {
 		if s := w.status(); !s.Well || setup.Nodes >= 3 && len(s.Controllers) < 3 {
 			return fmt.Errorf("the new cluster is not complete: %v", s)
 		}
-		if w.load.standby {
+		if w.load.standby && setup.Static { // as in Kafka, fewer brokers than the properties ask for cannot create these topics
+			return w.createCoordinators()
+		} else if w.load.standby {
 			return nil
 		}
 		return w.ask("topic", "create", "--if-not-exists", automatic, transacted+":2", fmt.Sprintf("pairs:%d:%d,flush.messages=1", setup.Nodes, min(setup.Nodes, 2)),

@@ -123,6 +123,7 @@ func (w *world) loseAll(first *node) error {
 		n.gone = n.draining && n != first // nobody sets it up again
 		n.forced, n.reinstalled, n.draining = false, false, false
 	}
+	w.passwordLost = w.secure
 	w.comeBack(first, "--take-over")
 	w.gather(first)
 	_ = w.retry(recipeTime, func() error { // the check judges a cluster that is not complete

@@ -25,7 +25,7 @@ const (
 	isShares = "the progress of a share group is not copied: set its start here before its consumers move"
 )
 
-var errTooMany = errors.New("the source has too many groups or offsets: choose some groups")
+var errTooMany = errors.New("the source has too many groups or offsets: a mirror must choose some with --group when it is created")
 
 // readSource reads all that it can, and returns the first error. With `final`, an offset in an open transaction is an error.
 func (v *view) readSource(ctx context.Context, final bool) error {
