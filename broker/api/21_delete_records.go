@@ -114,13 +114,14 @@ func deleteTiered(ctx context.Context, d *Deps, waits []newStart, deadline time.
 			if errors.Is(err, kerr.FencedLeaderEpoch) || p.CheckLeader(w.leaderEpoch) != nil {
 				err = kerr.NotLeaderForPartition
 			} else if err == nil {
-				w.low, err = p.DeleteRecordsBefore(w.low)
+				_, err = p.DeleteRecordsBefore(w.low)
 			}
 			if err != nil {
 				o.LowWatermark, o.ErrorCode = -1, code(err)
 				continue
 			}
-			w.low = p.Start(w.low)
+			// After a restore, the bucket can still bring records back that are only below the local start.
+			w.low = min(max(w.low, p.Tier().Start), p.Log().Offsets().LogStart)
 		}
 		o.LowWatermark, moved = w.low, append(moved, w)
 	}

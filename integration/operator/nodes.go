@@ -177,7 +177,7 @@ func (w *world) launch(n *node, more ...string) {
 	w.bury(n)
 	o := w.options(n)
 	o.Args = append(o.Args, more...)
-	if n.binary == w.Binary { // the released version lacks the flag
+	if n.binary != w.Released { // it lacks the flag
 		o.Args = append(o.Args, "--faults")
 	}
 	w.logf("%v starts at %s %s", n, o.Addr(), strings.Join(more, " "))

@@ -132,6 +132,7 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 		"records are deleted while the tier is off":      {Seed: 7518, Tiered: true},
 		"an elected replica restarts without a log":      {Seed: 4681, Tiered: true},
 		"the longest log does not continue the tier":     {Seed: 5440, Tiered: true},
+		"a deletion comes before an adoption":            {Seed: 119320756132296, Tiered: true},
 		"a disk is copied just after a clean start":      {Seed: 5877, Tiered: true},
 		"a follower has records that its leader gave up": {Seed: 1000427, Tiered: true, Only: oldMetadata},
 		"an in-sync follower asks for the producers":     {Seed: 1000732, Tiered: true, Only: oldMetadata},
