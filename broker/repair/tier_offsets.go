@@ -115,7 +115,10 @@ func (l lowering) offset(r batch.Record) []byte {
 	if !ok || cmp.Or(v.TopicID, t.ID) != t.ID {
 		return nil
 	}
-	v.Offset, v.LeaderEpoch, v.CommitTimestamp = min(v.Offset, l.end(t.ID, key.Partition)), -1, l.now
+	v.Offset, v.LeaderEpoch = min(v.Offset, l.end(t.ID, key.Partition)), -1
+	if !t.Mirrored() { // these offsets do not expire, and a new time would make one look like a client's, which the mirror leaves alone
+		v.CommitTimestamp = l.now
+	}
 	return v.AppendTo(nil)
 }
 
