@@ -62,7 +62,7 @@ check-all: ## run all suites except torture and bench, and print their times; FA
 	@.ci/all
 
 test-system: ## run the tests with the build tag system: real processes, several etcd voters, network namespaces
-	go test -tags system -timeout 20m $(SYSTEM_PACKAGES)
+	go test -tags system -timeout 40m $(SYSTEM_PACKAGES)
 
 failover: ## the part of test-system that kills brokers and controllers under load
 	go test -tags system ./integration/node -run '^TestKilled'

@@ -15,6 +15,9 @@ import (
 type gate struct {
 	addr string
 	mute atomic.Bool // requests arrive, but their answers are lost
+	// refuse lasts until `listen`. franz-go gives up a dead coordinator only if it cannot dial it.
+	refuse  func()
+	running sync.WaitGroup
 
 	mu     sync.Mutex
 	target string
@@ -25,19 +28,23 @@ type gate struct {
 func newGate(t *testing.T, target string) *gate {
 	g := &gate{addr: freeAddr(t), end: func() {}}
 	g.lead(target)
-	listener := must(net.Listen("tcp", g.addr))(t)
-	var running sync.WaitGroup
-	running.Go(func() {
-		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-			running.Go(func() { g.serve(conn) })
-		}
-	})
+	g.listen(t)
 	t.Cleanup(func() {
-		listener.Close()
+		g.refuse()
 		g.lead("")
-		running.Wait()
+		g.running.Wait()
 	})
 	return g
+}
+
+func (g *gate) listen(t *testing.T) {
+	listener := must(net.Listen("tcp", g.addr))(t)
+	g.refuse = func() { listener.Close() }
+	g.running.Go(func() {
+		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+			g.running.Go(func() { g.serve(conn) })
+		}
+	})
 }
 
 // lead ends all connections. New ones go to `target`, or nowhere if it is empty.

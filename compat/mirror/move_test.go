@@ -124,9 +124,17 @@ func (m *move) latest(t *testing.T) {
 // kills ends each Blumfeld in turn: while a Kafka dies, while that is dead, and while it returns.
 func (m *move) kills(t *testing.T) {
 	for i, meanwhile := range []func(){
-		func() { check(t, m.kafkas[1].Kill(t.Context())) },
+		func() {
+			check(t, m.kafkas[1].Kill(t.Context()))
+			m.kept[1].refuse()
+			m.gone[1].refuse()
+		},
 		func() { m.setKey(t, nil) },
-		func() { check(t, m.kafkas[1].Start(t.Context(), m.properties[1]...)) },
+		func() {
+			m.kept[1].listen(t)
+			m.gone[1].listen(t)
+			check(t, m.kafkas[1].Start(t.Context(), m.properties[1]...))
+		},
 	} {
 		check(t, m.blumfelds.Kill(i))
 		meanwhile()
