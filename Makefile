@@ -72,7 +72,7 @@ race-core: ## the part of race for the log, replication and connections
 	go test -race -tags synctests ./logstore/... ./broker/replica/... ./broker/server
 
 race: ## run the tests of make test with the race detector, and those that reach into a running etcd
-	go test -race -tags synctests ./...
+	go test -race -tags synctests -timeout 30m ./...
 	go test -race -tags synctests,system ./controller/etcd -run 'OldCopy|FarBehind'
 
 fuzz: ## run each fuzz target for FUZZTIME=60s, or with a number of inputs: FUZZTIME=5000x
