@@ -82,13 +82,7 @@ func (b *responseBudget) takeOffsets(g *kmsg.OffsetFetchResponseGroup) error {
 func fillSingleGroup(out *kmsg.OffsetFetchResponse, asked kmsg.OffsetFetchRequestGroup, g kmsg.OffsetFetchResponseGroup) {
 	out.ErrorCode = g.ErrorCode
 	if out.Version < 2 && g.ErrorCode != 0 {
-		for _, t := range asked.Topics {
-			o := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
-			for _, p := range t.Partitions {
-				o.Partitions = append(o.Partitions, noOffset(p, kerr.ErrorForCode(g.ErrorCode)))
-			}
-			g.Topics = append(g.Topics, o)
-		}
+		g.Topics = noOffsets(asked.Topics, kerr.ErrorForCode(g.ErrorCode))
 	}
 	for _, t := range g.Topics {
 		o := kmsg.NewOffsetFetchResponseTopic()
@@ -108,8 +102,7 @@ func fetchGroupOffsets(d *Deps, r *Request, image *metadata.Image, g kmsg.Offset
 	out.Group = g.Group
 	version := r.Version
 	if refusal = cmp.Or(r.Check(acl.Describe, acl.Group(g.Group)), refusal); refusal != nil {
-		out.ErrorCode = code(refusal)
-		return out
+		return refuseOffsets(g, stable, refusal)
 	}
 	ask := group.FetchRequest{Group: g.Group, MemberID: valueOf(g.MemberID), MemberEpoch: g.MemberEpoch, RequireStable: stable}
 	names := make([]string, len(g.Topics)) // "" for an unknown topic id
@@ -129,13 +122,8 @@ func fetchGroupOffsets(d *Deps, r *Request, image *metadata.Image, g kmsg.Offset
 		}
 	}
 	got := d.Groups.FetchOffsets(ask)
-	switch {
-	case errors.Is(got.Err, kerr.CoordinatorNotAvailable):
-		out.ErrorCode = kerr.NotCoordinator.Code // Java consumers before 3.9 end after COORDINATOR_NOT_AVAILABLE; Kafka replaces temporary errors in the same way
-		return out
-	case got.Err != nil:
-		out.ErrorCode = code(got.Err)
-		return out
+	if got.Err != nil {
+		return refuseOffsets(g, stable, got.Err)
 	}
 	if g.Topics == nil {
 		out.Topics = slices.DeleteFunc(allOffsets(image, version, got.Offsets), func(t kmsg.OffsetFetchResponseGroupTopic) bool {
@@ -160,10 +148,7 @@ func fetchGroupOffsets(d *Deps, r *Request, image *metadata.Image, g kmsg.Offset
 			err = r.Check(acl.Describe, acl.Topic(names[i]))
 		}
 		if err != nil {
-			for _, p := range t.Partitions {
-				o.Partitions = append(o.Partitions, noOffset(p, err))
-			}
-			unknown = append(unknown, o)
+			unknown = append(unknown, noOffsets(g.Topics[i:i+1], err)...)
 			continue
 		}
 		for _, p := range t.Partitions {
@@ -176,6 +161,33 @@ func fetchGroupOffsets(d *Deps, r *Request, image *metadata.Image, g kmsg.Offset
 		out.Topics = append(out.Topics, o)
 	}
 	out.Topics = append(out.Topics, unknown...)
+	return out
+}
+
+// refuseOffsets returns an error for a whole group.
+//
+// Deviation: with RequireStable, NOT_COORDINATOR also calls each partition unstable. Only then does librdkafka ask again; otherwise its
+// consumer keeps the partitions and never reads them.
+func refuseOffsets(g kmsg.OffsetFetchRequestGroup, stable bool, err error) kmsg.OffsetFetchResponseGroup {
+	if errors.Is(err, kerr.CoordinatorNotAvailable) {
+		err = kerr.NotCoordinator // Java consumers before 3.9 end after COORDINATOR_NOT_AVAILABLE; Kafka replaces temporary errors in the same way
+	}
+	out := kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: code(err)}
+	if stable && errors.Is(err, kerr.NotCoordinator) {
+		out.Topics = noOffsets(g.Topics, kerr.UnstableOffsetCommit)
+	}
+	return out
+}
+
+// noOffsets gives each partition of the topics an error.
+func noOffsets(topics []kmsg.OffsetFetchRequestGroupTopic, err error) (out []kmsg.OffsetFetchResponseGroupTopic) {
+	for _, t := range topics {
+		o := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, TopicID: t.TopicID}
+		for _, p := range t.Partitions {
+			o.Partitions = append(o.Partitions, noOffset(p, err))
+		}
+		out = append(out, o)
+	}
 	return out
 }
 

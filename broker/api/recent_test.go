@@ -85,6 +85,19 @@ func TestOldLeaderEpoch(t *testing.T) {
 	present := f.Groups.Epoch("g")
 	f.Groups.Lead(map[int32]int32{CoordinatorPartition("g", 50): present - 1})
 	equal(t, "OffsetFetch in an old epoch", ask[*kmsg.OffsetFetchResponse](f, fetch).Groups[0].ErrorCode, code(kerr.NotCoordinator))
+
+	// librdkafka asks again only for unstable partitions.
+	fetch.Group, fetch.Topics = "g", []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{3}}}
+	fetch.Groups[0].Topics = []kmsg.OffsetFetchRequestGroupTopic{{Topic: "t", Partitions: []int32{3}}}
+	got := ask[*kmsg.OffsetFetchResponse](f, fetch).Groups[0]
+	fetch.Version = 7
+	single := ask[*kmsg.OffsetFetchResponse](f, fetch)
+	if len(got.Topics) != 1 || len(single.Topics) != 1 {
+		t.Fatalf("a refusal lacks the partitions: %+v, %+v", got, single)
+	}
+	want := []int16{code(kerr.NotCoordinator), code(kerr.UnstableOffsetCommit)}
+	equal(t, "version 8", []int16{got.ErrorCode, got.Topics[0].Partitions[0].ErrorCode}, want)
+	equal(t, "version 7", []int16{single.ErrorCode, single.Topics[0].Partitions[0].ErrorCode}, want)
 }
 
 // TestProduceToNewTopic sends the first batch of a new topic before this broker has learned of the topic. If the broker refused this batch
