@@ -44,6 +44,10 @@ var errEvicted = errors.New("evicted")
 // admitCommit returns an error if the request must not commit offsets now.
 func (s *core) admitCommit(g *group, r *CommitRequest, transactional bool) error {
 	err := g.kind.checkCommit(r, transactional, s.now)
+	// An empty group takes each commit without an epoch, and a Java consumer forgets its epoch before its partitions.
+	if err == nil && r.Generation < 0 && r.MemberID != "" && g.evicted(r.MemberID) {
+		err = kerr.UnknownMemberID
+	}
 	if err == nil && s.redeliver(g, r) {
 		return errEvicted
 	}

@@ -90,6 +90,18 @@ func TestRedeliver(t *testing.T) {
 	}
 }
 
+// A fenced Java consumer forgets its epoch before its partitions, and can commit in between.
+func TestEvictedMemberCannotCommitWithoutEpoch(t *testing.T) {
+	eachActor(t, "classic consumer streams", func(t *testing.T, a *actor) {
+		a.faults = &oneRule{fault: Redeliver}
+		wantError(t, "commit", a.commit(5, false), kerr.UnknownMemberID)
+		a.epoch = -1
+		wantError(t, "commit without an epoch", a.commit(5, false), kerr.UnknownMemberID)
+		a.id = ""
+		wantError(t, "commit of a tool", a.commit(5, false), nil)
+	})
+}
+
 func TestRedeliverSparesCommitsWithoutMember(t *testing.T) {
 	eachActor(t, "classic consumer streams", func(t *testing.T, a *actor) {
 		a.id, a.epoch, a.faults = "", -1, &oneRule{fault: Redeliver}
