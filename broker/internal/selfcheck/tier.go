@@ -74,6 +74,7 @@ func (t Tier) AddFindings(v *verdict.Verdict, sees Sees) {
 	if s.Err != nil {
 		failures{t.me(), s.Err, s.Failing}.report(v, "snapshots or deletions in the bucket fail on", "A recovery would get old metadata and offsets.")
 	}
+	checkOwner(v, s.TakenOver)
 	noteUnknown(v, s.Unknown)
 }
 
@@ -126,7 +127,7 @@ func (t Tier) checkUploads(v *verdict.Verdict, sees Sees) {
 	for _, s := range all {
 		switch {
 		case errors.Is(s.Err, tier.ErrReadOnly):
-			checkOwner(v, s.Err)
+			checkOwner(v, errors.Is(s.Err, tier.ErrTakenOver))
 		case errors.Is(s.Err, bucket.ErrNotFound) || errors.Is(s.Err, bucket.ErrDamaged):
 			lost.add(t.place(s.Topic, s.Partition), s.Err, 0)
 			trims = append(trims, t.giveUpManifest(s)...)
@@ -178,8 +179,8 @@ func (t Tier) checkReads(v *verdict.Verdict, sees Sees) {
 		fmt.Sprintf("The error is: %v. Check --tier, or put the object back. A trim gives up its records and all older ones.", lost.err), trims...)
 }
 
-func checkOwner(v *verdict.Verdict, err error) {
-	if errors.Is(err, tier.ErrTakenOver) && !v.Problems.Has("tier_taken_over") {
+func checkOwner(v *verdict.Verdict, takenOver bool) {
+	if takenOver && !v.Problems.Has("tier_taken_over") {
 		v.Problems.Add("tier_taken_over", "a recovered cluster has taken over the bucket of", []string{"this cluster"}, "Nothing is uploaded any more. "+
 			"Move the clients to that cluster. If it was a mistake, stop that cluster, then stop one of the controllers here and run with its flags: blumfeld recover --take-over.")
 	}

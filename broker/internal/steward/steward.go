@@ -60,6 +60,7 @@ type job struct {
 	stop     func()
 	err      error
 	failedAt time.Time
+	deposed  bool // its last round has found a later owner of the bucket
 }
 
 // New returns a steward, which begins with the first Apply.
@@ -111,9 +112,10 @@ func (s *Steward) Stop() {
 
 // Status is what a user should know.
 type Status struct {
-	Unknown []string      // folders that are kept, although no tiered topic has them; only one broker looks for them
-	Err     error         // of the last attempt to upload snapshots or to delete; never tier.ErrReadOnly
-	Failing time.Duration // for so long all attempts have failed
+	Unknown   []string      // folders that are kept, although no tiered topic has them; only one broker looks for them
+	Err       error         // of the last attempt to upload snapshots or to delete; never tier.ErrReadOnly
+	Failing   time.Duration // for so long all attempts have failed
+	TakenOver bool
 }
 
 // Status sends no request. s can be nil.
@@ -123,12 +125,15 @@ func (s *Steward) Status() Status {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	status := Status{Unknown: s.unknown}
 	for i := range s.jobs {
-		if j := &s.jobs[i]; j.err != nil {
-			return Status{s.unknown, j.err, s.o.Now().Sub(j.failedAt)}
+		j := &s.jobs[i]
+		if j.err != nil && status.Err == nil {
+			status.Err, status.Failing = j.err, s.o.Now().Sub(j.failedAt)
 		}
+		status.TakenOver = status.TakenOver || j.deposed
 	}
-	return Status{Unknown: s.unknown}
+	return status
 }
 
 func (s *Steward) period() time.Duration { return config.Millis(config.TierUploadMs.Of(s.o.Values())) }
@@ -160,6 +165,7 @@ var errSkip = errors.New("the snapshot is skipped")
 
 // note stores the result of a round.
 func (s *Steward) note(j *job, err error) (failing time.Duration, again bool) {
+	deposed := errors.Is(err, tier.ErrTakenOver)
 	if errors.Is(err, tier.ErrReadOnly) {
 		err = nil
 	}
@@ -171,7 +177,7 @@ func (s *Steward) note(j *job, err error) (failing time.Duration, again bool) {
 	if err != nil && j.err == nil {
 		j.failedAt = s.o.Now()
 	}
-	j.err = err
+	j.err, j.deposed = err, deposed
 	return s.o.Now().Sub(j.failedAt), err != nil
 }
 

@@ -357,6 +357,16 @@ func TestBrokerWithoutTheClustersTier(t *testing.T) {
 	})
 }
 
+func TestClusterWithoutUploadsNoticesTakeOver(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := singleArchive(t, "local.retention.ms=1000")
+		c.do("topic delete --yes " + topic)
+		c.awaitStatus("")
+		c.store.Set(tier.OwnerKey(c.stored().ClusterID(), 1), nil)
+		c.awaitStatus("tier_taken_over")
+	})
+}
+
 func TestStatusTellsWhoOwnsTheBucket(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := singleArchive(t, "local.retention.ms=1000")
