@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -101,7 +102,7 @@ func (r *Run) readAll(ctx context.Context, level kgo.IsolationLevel, until func(
 		return err
 	}
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 2*recoveryLimit)
 	defer cancel()
 	for {
 		for tp := range left {
@@ -115,11 +116,12 @@ func (r *Run) readAll(ctx context.Context, level kgo.IsolationLevel, until func(
 		poll, cancel := context.WithTimeout(ctx, 5*time.Second)
 		fetches := cl.PollFetches(poll)
 		cancel()
-		if err := fetches.Err(); err != nil && ctx.Err() == nil && poll.Err() != nil && allOpen(left, ends) {
+		err := fetches.Err()
+		if silent := errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil; silent && allOpen(left, ends) {
 			// This is no failure: the last records before an open transaction can belong to an aborted transaction. Readers never
 			// get such records, so they cannot reach the end offset.
 			return nil
-		} else if err != nil {
+		} else if err != nil && !silent {
 			return fmt.Errorf("cannot read %v to the end: %w", left, err)
 		}
 		for _, record := range fetches.Records() {
