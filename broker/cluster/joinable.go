@@ -304,7 +304,8 @@ func (j *Joinable) removed() error {
 		return fmt.Errorf("node %d %w, because another disk has joined in its place. Keep this directory: if partitions wait for its logs, "+
 			"stop the other node %[1]d, and start this one again with --join and a token", j.id, ErrRemoved)
 	}
-	return fmt.Errorf("node %d %w: to join as a new broker, give it another directory with --log-dirs", j.id, ErrRemoved)
+	return fmt.Errorf("node %d %w: to join as a new broker, give it another directory with --log-dirs. If recover-quorum has forgotten its join, "+
+		"it can return with its logs: move its folder `cluster` away, and start it with --join and a token", j.id, ErrRemoved)
 }
 
 // Leave implements Node.

@@ -154,6 +154,7 @@ func (w *world) recoverQuorum(lost ...*node) error {
 	if _, err := w.runOn(best, "recover-quorum", fmt.Sprint(best.id)); err != nil {
 		return err
 	}
+	w.quorumForced = true
 	w.resume(best)
 	return nil
 }

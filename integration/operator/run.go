@@ -70,6 +70,7 @@ type world struct {
 	backup string // the newest file
 	// passwordLost says that no disk has the password of the backup's admin.
 	passwordLost bool
+	quorumForced bool // recover-quorum has run
 
 	tiering   bool // some topics are switched to the tier
 	storeDown bool
