@@ -31,7 +31,7 @@ func (n *node) addMirrors(deps *api.Deps, live *settings.Live, brokers *peer.Bro
 	maps.Copy(deps.Operations, acls.Operations())
 	n.mirrors = mirrors.New(mirrors.Options{
 		NodeID: deps.NodeID, Values: live.Current, Controller: n.controller, Store: n.store, Set: deps.Partitions, Connect: n.cluster.Peers().Broker,
-		Open: dialer.Open, Progress: n.copier.Progress, Logger: n.Logger,
+		Open: dialer.Open, Progress: n.copier.Progress, Internal: api.InternalTopic, Logger: n.Logger,
 		Steps: []mirrors.Step{acls.Step(), schemas.Step(n.Values, service), n.mirrorGroups(deps)},
 	})
 	n.parts.push(n.mirrors.Stop)

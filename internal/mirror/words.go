@@ -29,3 +29,9 @@ func (s Status) TimeLeft() string {
 	}
 	return (time.Duration(s.SecondsLeft) * time.Second).String()
 }
+
+// RestoredRemedy is the advice for Spec.Restored. Only the user knows whether the metadata has forgotten a promotion.
+func RestoredRemedy(name string) string {
+	return fmt.Sprintf("Topics that were promoted since have all their records: run `blumfeld mirror promote %s [TOPIC...] --force`. "+
+		"To go on copying the others, run `blumfeld mirror resume %[1]s`.", name)
+}

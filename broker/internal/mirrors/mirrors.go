@@ -33,7 +33,8 @@ type Options struct {
 	Set        *replica.Set
 	Connect    func(broker int32) *peer.Peer
 	Open       func(spec mirror.Spec, login []byte) (*source.Client, error)
-	Progress   func(name string) []mirror.Progress // of the partitions that this broker leads
+	Progress   func(name string) []mirror.Progress                     // of the partitions that this broker leads
+	Internal   func(config.Values, string) (controller.NewTopic, bool) // the settings of an internal topic
 	Steps      []Step
 	Logger     *slog.Logger
 }

@@ -44,6 +44,7 @@ func (m *Manager) fillPlan(ctx context.Context, j *Job, s *survey, plan *mirror.
 		p.problems = slices.Concat(p.problems, j.checkNames(ctx, s), j.checkReading(ctx, s))
 		p.measure(ctx)
 		p.checkTopics(ctx)
+		p.checkCoordinators(ctx)
 		plan.Problems, p.problems = p.problems, nil // for the steps to see
 		for _, step := range m.steps(j) {
 			if step.Plan != nil {
@@ -300,6 +301,17 @@ func (p *planner) checkTopics(ctx context.Context) {
 	}
 	if p.plan.Free >= 0 && needed > p.plan.Free {
 		p.problems.add("room", "", "Add disks, choose fewer topics or replicas, or use tiered storage.", "the replicas need %d MiB, and the disks have %d MiB free", needed>>20, p.plan.Free>>20)
+	}
+}
+
+// checkCoordinators tries the topics that the first group and the first transaction create. Those may come only after the promotion.
+func (p *planner) checkCoordinators(ctx context.Context) {
+	for _, name := range []string{metadata.ConsumerOffsetsTopic, metadata.TransactionStateTopic} {
+		t, _ := p.m.o.Internal(p.m.o.Values(), name)
+		if tried, _ := p.m.o.Controller.CreateTopics(ctx, []controller.NewTopic{t}, true); p.here(name) == nil && errors.Is(tried[0].Err, kerr.InvalidReplicationFactor) {
+			p.warnings.add("coordinator", "", "Add brokers, or lower its replication factor in their properties, before clients move here.",
+				"this cluster cannot create %s: %v", name, tried[0].Err)
+		}
 	}
 }
 

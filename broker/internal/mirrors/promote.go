@@ -68,6 +68,8 @@ func (m *Manager) attempt(ctx context.Context, args mirror.Promote) (mirror.Proo
 	case missing == nil && !j.has((*metadata.Copy).Foreign) && (len(j.Topics) > 0 || j.Spec.Closed): // a repetition needs no source
 	case j.Force:
 		err = p.force(ctx)
+	case j.Spec.Restored:
+		p.stuck, p.waiting = true, notes{j.restoredNote()}
 	case j.Spec.Paused && j.damage == nil:
 		p.stuck = true
 		p.waiting.add("paused", "", j.command("resume")+" lets it catch up. "+j.forceRemedy(), "the mirror is paused")
@@ -228,9 +230,13 @@ func (p *promotion) checkAgain(ctx context.Context, before *survey, first offset
 	return s
 }
 
+// seal leaves out the partitions whose leaders have not reported: the steps have not fitted the groups' offsets to their ends.
 func (p *promotion) seal(ctx context.Context, cutOf func(Place, *metadata.PartitionState) copier.Cut) error {
 	var changes []controller.CopyChange
 	for at, seen := range p.partitions(p.Topics, (*metadata.Copy).Foreign) {
+		if _, reported := p.Progress[at]; !reported {
+			continue
+		}
 		cut := cutOf(at, seen)
 		changes = append(changes, controller.CopyChange{Topic: p.here(at.Topic).ID, Partition: at.Partition, Edit: func(s *metadata.PartitionState) {
 			// After a resync or an unclean election, the log is not the one that was checked.
@@ -292,7 +298,7 @@ func (p *promotion) checkPromoted(ctx context.Context) {
 		case state.Leader == metadata.NoLeader:
 			p.waiting.addAt("leader", at, remedy, "it has no leader here")
 		case state.Copy.Foreign():
-			p.waiting.addAt("pending", at, "", "it has changed during the promotion, and is checked again")
+			p.waiting.addAt("pending", at, "", "it has changed during the promotion, or its leader has not reported on it; it is checked again")
 		case state.Copy.ReadOnly():
 			p.waiting.addAt("replicas", at, remedy, "%s", cmp.Or(progress[at].Trouble, "its replicas have not confirmed the cut yet"))
 		}

@@ -21,6 +21,8 @@ func (m *Manager) resync(ctx context.Context, args mirror.Resync) (r mirror.Resy
 		return r, err
 	case j.damage != nil:
 		return r, invalid("%v. %s", j.damage, j.forceRemedy())
+	case j.Spec.Restored && !j.done():
+		return r, invalid("%s. %s", j.restoredNote().Text, j.restoredNote().Remedy)
 	case j.Spec.Paused:
 		return r, invalid("the mirror is paused; run %s first", j.command("resume"))
 	}

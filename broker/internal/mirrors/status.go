@@ -143,13 +143,16 @@ func (j *Job) problems(last *polled) (all notes) {
 		all.add("damaged", "", j.forceRemedy(), "%v", j.damage)
 	}
 	if j.Spec.Restored && !j.done() {
-		all.add("restored", "", "If it was promoted since, run "+j.command("promote", "--force")+". Otherwise run "+j.command("resume")+".",
-			"the mirror is paused, because the metadata of this cluster went back")
+		all = append(all, j.restoredNote())
 	}
 	if j.Spec.Paused || j.done() {
 		return all
 	}
 	return slices.DeleteFunc(slices.Concat(last.Problems, last.Failures), func(n mirror.Note) bool { return n.Kind == kindExists && j.owns(j.here(n.Topic)) })
+}
+
+func (j *Job) restoredNote() mirror.Note {
+	return mirror.Note{Kind: "restored", Text: "the mirror is paused, because the metadata of this cluster went back", Remedy: mirror.RestoredRemedy(j.Spec.Name)}
 }
 
 // warnings returns those of a poll, unless a resync has answered them.
@@ -210,6 +213,9 @@ func (j *Job) partitionStatus(at Place, state *metadata.PartitionState, progress
 	default:
 		p.State = mirror.CaughtUp
 	}
+	if p.Lag == 0 && (p.State == mirror.Troubled || p.State == mirror.Paused) { // the source can have grown unseen
+		p.Lag = -1
+	}
 	return p
 }
 
@@ -221,7 +227,7 @@ func count(s *mirror.Sum, p mirror.PartitionStatus) {
 	case p.State == mirror.Promoted || p.State == mirror.Promoting:
 		s.Copied = plus(s.Copied, p.End-max(p.Start, 0))
 	case p.Lag < 0:
-		s.Unknown++
+		s.Copied, s.Unknown = plus(s.Copied, p.End-p.Start), s.Unknown+1
 	default:
 		s.Copied, s.Lag = plus(s.Copied, p.End-p.Start), plus(s.Lag, p.Lag)
 	}

@@ -52,10 +52,11 @@ func (m Mirrors) Conditions(sees Sees) (all []mirror.Condition) {
 	image := m.Image()
 	for name, stored := range image.Mirrors().All() {
 		spec, _ := mirror.Decode(stored) // the error is the trouble of each partition
-		c := mirror.Condition{Name: name, Paused: spec.Paused, Closed: spec.Closed}
+		c := mirror.Condition{Name: name, Paused: spec.Paused, Closed: spec.Closed, Restored: spec.Restored && !spec.Closed}
 		for t := range image.Topics() {
 			if m.Of(t.Name) == name && sees(t.Name) {
 				addStates(&c, t)
+				c.Restored = spec.Restored
 			}
 		}
 		for _, p := range m.Progress(name) {
@@ -151,6 +152,10 @@ func troubles(all []mirror.Progress, since func(mirror.Progress) time.Time) (pla
 }
 
 func checkCopies(v *verdict.Verdict, c mirror.Condition) {
+	if c.Restored {
+		v.Problems.Add("mirror_restored", "paused with read-only topics, because the metadata went back", []string{"mirror " + c.Name}, mirror.RestoredRemedy(c.Name))
+		return
+	}
 	if c.Paused && len(c.Copying) > 0 {
 		v.Notes.Add("mirror_paused", "paused", []string{"mirror " + c.Name}, "The source can delete what the copy lacks.", verdict.Run("mirror", "resume", c.Name))
 		return

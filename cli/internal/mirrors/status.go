@@ -52,20 +52,24 @@ func statusCommand(c *call.Call) *cobra.Command {
 			err = c.Print(s, func() error { printStatus(c.Terminal, s, partitions); return nil })
 		}
 		if err == nil && (wait || s.State == mirror.Stopped) {
-			err = m.halted(s.Topics)
+			err = m.halted(s)
 		}
 		return err
 	})
 }
 
 // halted returns an error if one of the topics waits for the user.
-func (m *client) halted(topics []mirror.TopicStatus) (err error) {
-	for _, t := range topics {
+func (m *client) halted(s mirror.Status) (err error) {
+	for _, t := range s.Topics {
 		switch t.State {
 		case mirror.Stopped:
 			return call.Errorf(call.Unwell, "a partition of %s has stopped", t.Name).Try("See blumfeld mirror resync %s --dry-run.", m.name)
 		case mirror.Paused:
-			err = call.Errorf(call.Failed, "the mirror is paused").Try("Run blumfeld mirror resume %s.", m.name)
+			remedy := "Run blumfeld mirror resume " + m.name + "."
+			if s.Spec.Restored {
+				remedy = mirror.RestoredRemedy(m.name)
+			}
+			err = call.Errorf(call.Failed, "the mirror is paused").Try("%s", remedy)
 		}
 	}
 	return err
@@ -87,7 +91,7 @@ func (m *client) catchUp(ctx context.Context, names []string) (s mirror.Status, 
 			near = near && (p.State == mirror.Promoted || p.State == mirror.Promoting || seen && end >= 0 && p.Reached >= end)
 			ends[place] = p.SourceEnd
 		}
-		if before = ends; near || m.halted(s.Topics) != nil {
+		if before = ends; near || m.halted(s) != nil {
 			return true, nil
 		}
 		if news.due(s.Problems) {

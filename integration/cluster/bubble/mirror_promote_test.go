@@ -245,7 +245,7 @@ func TestFailedMirrorCanBePromotedAndDeleted(t *testing.T) {
 					t.Errorf("the deletion before the promotion: %v", err)
 				}
 				began := time.Now()
-				if proof := p.promote(true); proof.Partitions[0].End != 2 || time.Since(began) > time.Second {
+				if proof := p.promote(true); proof.Partitions[0].End != 2 || time.Since(began) > 2*time.Second { // without settings, two attempts
 					t.Errorf("%+v after %v", proof, time.Since(began))
 				}
 				p.dst.Check(p.delete())

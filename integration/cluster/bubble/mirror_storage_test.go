@@ -264,3 +264,56 @@ func TestForcedPromotionLowersOffsetOfFormerLog(t *testing.T) {
 		p.awaitOffset("billing", topic, 6)
 	})
 }
+
+func TestForcedPromotionLowersOffsetWhenLeaderReturns(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startMirrorPair(t, 1, 3)
+		p.topic(topic, 1, 5)
+		p.create(mirror.Spec{ReplicationFactor: 1})
+		p.awaitCaughtUp(topic)
+		p.promote(false)
+		p.write(p.dst, topic, 1, 10)
+		p.commitAt(p.dst, "billing", topic, 15)
+		wait.Pass(5 * time.Second)
+		p.resync(topic)
+		p.awaitCaughtUp(topic)
+		p.src.Kill(0)
+		leader := p.dst.Leader(topic)
+		down := p.dst.Stopped(leader)
+		p.via = p.dst.Broker((leader + 1) % 3)
+		if proof, err := p.tryPromote(true); err != nil || noteOf(proof.Waiting, "leader") == nil {
+			t.Fatalf("%+v, %v", proof, err)
+		}
+		down.End()
+		p.promote(true)
+		p.awaitOffset("billing", topic, 5)
+	})
+}
+
+func TestStatusNamesForgottenPromotion(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startStoredPair(t, 1, false)
+		p.create(p.spec)
+		p.follow(5)
+		file := p.dst.backup()
+		p.promote(false)
+		p.to.write(3)
+		p.dst.Stop(0)
+		p.dst.node[0].properties = p.dst.node[0].properties[1:] // without the tier
+		p.dst.rebuild(file)
+		v := p.to.awaitStatus("mirror_restored", "mirror resume old")
+		if out, _ := p.to.try("mirror status old --wait"); strings.Contains(out, "Run blumfeld mirror resume") {
+			t.Errorf("the advice ignores a promotion: %s", out)
+		}
+		if proof, err := p.tryPromote(false); err != nil || noteOf(proof.Waiting, "restored") == nil {
+			t.Errorf("%+v, %v", proof, err)
+		}
+		if commands := v.Problems[0].Commands; len(commands) > 0 {
+			t.Errorf("only the user knows the right step, but a script would run %v", commands)
+		}
+		p.promote(true)
+		p.to.awaitStatus("")
+		p.to.write(1)
+		p.to.wantFrom(0)
+	})
+}

@@ -4,6 +4,7 @@ package bubble
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -129,5 +130,31 @@ func TestMirrorStatusIsQuickAndTellsTheTimeLeft(t *testing.T) {
 		}
 		p.awaitRemark("source", "")
 		p.dst.Resume(leader)
+	})
+}
+
+func TestMirrorWithoutSourceClaimsNoLag(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startMirrorPair(t, 1, 1)
+		p.topic(topic, 2, 5)
+		p.create(mirror.Spec{})
+		p.awaitCaughtUp(topic)
+		heal := p.cut()
+		p.awaitStatus(func(s mirror.Status) bool { return s.KnownLag() < 0 && s.Unknown == 2 && s.Copied == 10 })
+		heal()
+		p.awaitStatus(func(s mirror.Status) bool { return s.KnownLag() == 0 })
+		p.pause(true)
+		p.awaitStatus(func(s mirror.Status) bool { return s.KnownLag() < 0 })
+	})
+}
+
+func TestMirrorPlanWarnsOfMissingCoordinators(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startMirrorPair(t, 1, 1, "transaction.state.log.replication.factor=3")
+		p.topic(topic, 1, 1)
+		plan := p.create(mirror.Spec{})
+		if n := noteOf(plan.Warnings, "coordinator"); n == nil || !strings.Contains(n.Text, "__transaction_state") {
+			t.Errorf("the warnings are %+v", plan.Warnings)
+		}
 	})
 }
