@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"blumfeld/internal/sorts"
 	"blumfeld/security/acl"
 )
 
@@ -42,7 +43,7 @@ func readACLs(out *kmsg.DescribeACLsResponse) (found []acl.Binding, err error) {
 			})
 		}
 	}
-	slices.SortFunc(found, acl.Binding.Compare)
+	sorts.By(found, acl.Binding.Compare)
 	return found, refused(out.ErrorCode, out.ErrorMessage)
 }
 

@@ -3,9 +3,10 @@ package admin
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/internal/sorts"
 )
 
 // Feature is a feature of the cluster (KIP-584).
@@ -30,7 +31,7 @@ func (c *Client) Features(ctx context.Context) ([]Feature, error) {
 	for _, f := range out.SupportedFeatures {
 		features = append(features, Feature{f.Name, levels[f.Name], f.MinVersion, f.MaxVersion})
 	}
-	slices.SortFunc(features, func(a, b Feature) int { return cmp.Compare(a.Name, b.Name) })
+	sorts.By(features, func(a, b Feature) int { return cmp.Compare(a.Name, b.Name) })
 	return features, refused(out.ErrorCode, nil)
 }
 

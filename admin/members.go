@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/internal/sorts"
 )
 
 // Member is a running client of a group.
@@ -47,7 +49,7 @@ func (c *Client) AddMembers(ctx context.Context, groups []*Group) {
 	c.addShareConsumers(ctx, groups)
 	c.addStreamsMembers(ctx, groups)
 	for _, g := range groups {
-		slices.SortFunc(g.Members, func(a, b Member) int {
+		sorts.By(g.Members, func(a, b Member) int {
 			return cmp.Or(strings.Compare(a.Client(), b.Client()), strings.Compare(a.ID, b.ID))
 		})
 	}

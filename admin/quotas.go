@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/internal/sorts"
 )
 
 // Default is the name in an Entity that stands for each user, client id or address without a quota of its own.
@@ -66,7 +68,7 @@ func readQuotas(out *kmsg.DescribeClientQuotasResponse) (quotas []Quota, err err
 		}
 		quotas = append(quotas, q)
 	}
-	slices.SortFunc(quotas, func(a, b Quota) int { return cmp.Compare(a.Entity.String(), b.Entity.String()) })
+	sorts.By(quotas, func(a, b Quota) int { return cmp.Compare(a.Entity.String(), b.Entity.String()) })
 	return quotas, refused(out.ErrorCode, out.ErrorMessage)
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"blumfeld/internal/backoff"
 	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/sorts"
 )
 
 const transactionTopic = "__transaction_state"
@@ -96,7 +97,7 @@ func (c *Client) transactions(ctx context.Context, topics []*Topic, all bool) (l
 			}
 		}
 	}
-	slices.SortFunc(list, func(a, b Transaction) int { return cmp.Compare(a.ID, b.ID) })
+	sorts.By(list, func(a, b Transaction) int { return cmp.Compare(a.ID, b.ID) })
 	return list, complete
 }
 
@@ -113,7 +114,7 @@ func newTransaction(coordinator int32, in kmsg.DescribeTransactionsResponseTrans
 			t.Partitions = append(t.Partitions, Place{topic.Topic, p})
 		}
 	}
-	slices.SortFunc(t.Partitions, Place.compare)
+	sorts.By(t.Partitions, Place.compare)
 	return t
 }
 
@@ -221,7 +222,7 @@ func (c *Client) Hanging(ctx context.Context, l *Layout) (hanging []Hanging, ope
 		still := c.openInLogs(ctx, l.Topics)
 		hanging = slices.DeleteFunc(hanging, func(h Hanging) bool { return !still[h] })
 	}
-	slices.SortFunc(hanging, func(a, b Hanging) int { return cmp.Or(a.compare(b.Place), cmp.Compare(a.Offset, b.Offset)) })
+	sorts.By(hanging, func(a, b Hanging) int { return cmp.Or(a.compare(b.Place), cmp.Compare(a.Offset, b.Offset)) })
 	return hanging, open
 }
 

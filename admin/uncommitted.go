@@ -3,6 +3,8 @@ package admin
 import (
 	"context"
 	"slices"
+
+	"blumfeld/internal/sorts"
 )
 
 // A consumer commits an offset only after it has read from a partition. So a lag that comes from the commits alone hides the partitions in
@@ -79,6 +81,6 @@ func (g *Group) Positions() (all []Position) {
 	for _, c := range commits {
 		all = append(all, Position{*c, c.Lag()})
 	}
-	slices.SortFunc(all, func(a, b Position) int { return a.compare(b.Place) })
+	sorts.By(all, func(a, b Position) int { return a.compare(b.Place) })
 	return all
 }

@@ -8,6 +8,7 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/sorts"
 	"blumfeld/security/acl"
 )
 
@@ -64,6 +65,6 @@ func (c *Controller) DeleteACLs(ctx context.Context, filters []acl.Filter) (dele
 	rev = c.updateEach(ctx, len(ids), func(_ *metadata.Image, i int) *change {
 		return &change{ops: []store.Op{store.Delete(metadata.ACLKey(ids[i]))}}
 	}, func(i int, err error) { deleted[i].Err = err })
-	slices.SortFunc(deleted, func(a, b DeletedACL) int { return a.Compare(b.Binding) })
+	sorts.By(deleted, func(a, b DeletedACL) int { return a.Compare(b.Binding) })
 	return deleted, rev, nil
 }

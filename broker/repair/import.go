@@ -19,6 +19,7 @@ import (
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
+	"blumfeld/internal/sorts"
 	"blumfeld/logstore"
 	"blumfeld/protocol/batch"
 )
@@ -351,7 +352,7 @@ func (im *importer) adopt(ctx context.Context) error {
 			return fmt.Errorf("log directory %s: %w", dir.Path(), err)
 		}
 	}
-	slices.SortStableFunc(im.topics, internalLast)
+	sorts.StableBy(im.topics, internalLast)
 	results, _ := im.n.controller.AdoptTopics(ctx, im.topics)
 	for _, r := range results {
 		if r.Err != nil {

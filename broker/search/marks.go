@@ -2,7 +2,8 @@ package search
 
 import (
 	"cmp"
-	"slices"
+
+	"blumfeld/internal/sorts"
 )
 
 // Marker finds the matches inside of a result, so that a page can mark them.
@@ -61,7 +62,7 @@ func (m *Marker) fields(doc []byte) (list [][2]int) {
 		}
 	}
 	visit(m.where)
-	slices.SortFunc(all, func(a, b [2]int) int { return cmp.Compare(a[0], b[0]) })
+	sorts.By(all, func(a, b [2]int) int { return cmp.Compare(a[0], b[0]) })
 	for _, at := range all {
 		if len(list) == 0 || at[0] >= list[len(list)-1][1] { // one field can be in several comparisons, or inside another field
 			list = append(list, at)

@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"blumfeld/internal/sorts"
 )
 
 // SetVoters saves a new list of voters, which a request has written to the metadata at the given revision. The argument `addresses` has
@@ -26,7 +27,7 @@ func (s *Store) SetVoters(addresses map[int32]string, revision int64) error {
 	for id, address := range addresses {
 		voters = append(voters, Voter{NodeID: id, PeerURL: peerURL(address)})
 	}
-	slices.SortFunc(voters, byNodeID)
+	sorts.By(voters, byNodeID)
 	return s.peers.setVoters(voters, revision)
 }
 

@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"blumfeld/internal/sorts"
 )
 
 // Voter is one member of a cluster with several voters, as the configuration of each voter lists it.
@@ -46,7 +48,7 @@ func byNodeID(a, b Voter) int { return cmp.Compare(a.NodeID, b.NodeID) }
 
 // sortedVoters checks the configured list and returns it in ascending order of the node ids.
 func sortedVoters(voters []Voter) ([]Voter, error) {
-	voters = slices.SortedFunc(slices.Values(voters), byNodeID)
+	voters = sorts.Collect(slices.Values(voters), byNodeID)
 	urls := make(map[string]bool)
 	for i, v := range voters {
 		u, err := url.Parse(v.PeerURL)

@@ -15,6 +15,7 @@ import (
 
 	"blumfeld/controller/shard"
 	"blumfeld/controller/store"
+	"blumfeld/internal/sorts"
 )
 
 // Options are the options of a Coordinator. Store and Offsets are required.
@@ -264,7 +265,7 @@ func (c *Coordinator) List(f ListFilter) (list []Listing, err error) {
 			list, err = s.list(f)
 		}
 	})
-	slices.SortFunc(list, func(a, b Listing) int { return strings.Compare(a.Group, b.Group) })
+	sorts.By(list, func(a, b Listing) int { return strings.Compare(a.Group, b.Group) })
 	return list, err
 }
 

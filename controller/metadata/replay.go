@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"blumfeld/controller/store"
+	"blumfeld/internal/sorts"
 )
 
 // Replay builds Images from the store's keys and their changes. Only one goroutine at a time may use a Replay; the
@@ -440,6 +441,6 @@ func (r *Replay) Orphans() [][]store.KV {
 			orphans = append(orphans, keys)
 		}
 	}
-	slices.SortFunc(orphans, func(a, b []store.KV) int { return strings.Compare(a[0].Key, b[0].Key) })
+	sorts.By(orphans, func(a, b []store.KV) int { return strings.Compare(a[0].Key, b[0].Key) })
 	return orphans
 }

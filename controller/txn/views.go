@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/internal/sorts"
 )
 
 type describeCall struct {
@@ -64,7 +66,7 @@ func (c *listCall) handle(s *core) {
 			}
 		}
 	}
-	slices.SortFunc(out.Transactions, func(a, b Listing) int { return cmp.Compare(a.TransactionalID, b.TransactionalID) })
+	sorts.By(out.Transactions, func(a, b Listing) int { return cmp.Compare(a.TransactionalID, b.TransactionalID) })
 	c.ch <- out
 }
 

@@ -40,8 +40,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"blumfeld/integration/process"
 )
 
 // options is the parsed command line.
@@ -177,7 +175,10 @@ func (o *options) prepare(ctx context.Context, all, chosen []row, work string) (
 		}
 	}
 	if o.binary == "" {
-		o.binary, err = process.Build(ctx, work)
+		o.binary = filepath.Join(work, "blumfeld")
+		compile := exec.CommandContext(ctx, "integration/dist/compile", o.binary) // what users get
+		compile.Stderr = os.Stderr
+		err = compile.Run()
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"blumfeld/admin"
+	"blumfeld/internal/sorts"
 	"blumfeld/internal/verdict"
 )
 
@@ -124,8 +125,8 @@ func (j *judge) merge() {
 			j.lacks("the clients of other users: that needs the right Describe on the cluster")
 		}
 	}
-	slices.SortFunc(j.groups, func(a, b group) int { return cmp.Compare(a.ID, b.ID) })
-	slices.SortFunc(all, func(a, b Sign) int { return cmp.Or(cmp.Compare(b.Last, a.Last), cmp.Compare(a.Client.ID, b.Client.ID)) })
+	sorts.By(j.groups, func(a, b group) int { return cmp.Compare(a.ID, b.ID) })
+	sorts.By(all, func(a, b Sign) int { return cmp.Or(cmp.Compare(b.Last, a.Last), cmp.Compare(a.Client.ID, b.Client.ID)) })
 	index := make(map[Sign]int)
 	for _, s := range all {
 		key := Sign{Act: s.Act, Client: s.Client.Program(), Name: s.Name, Code: s.Code}
@@ -140,7 +141,7 @@ func (j *judge) merge() {
 		for _, s := range signs {
 			j.named[subject{act, s.Name}] = append(j.named[subject{act, s.Name}], s)
 		}
-		slices.SortStableFunc(signs, func(a, b Sign) int { // findings keep their places from one look to the next
+		sorts.StableBy(signs, func(a, b Sign) int { // findings keep their places from one look to the next
 			return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Client.ID, b.Client.ID))
 		})
 	}

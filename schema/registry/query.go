@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"blumfeld/internal/sorts"
 )
 
 // Latest stands for the highest version of a subject.
@@ -33,7 +35,7 @@ func (f Filter) copy(entries []*Entry) []Entry {
 }
 
 func sorted(entries []Entry) []Entry {
-	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Or(strings.Compare(a.Subject, b.Subject), a.Version-b.Version) })
+	sorts.By(entries, func(a, b Entry) int { return cmp.Or(strings.Compare(a.Subject, b.Subject), a.Version-b.Version) })
 	return entries
 }
 

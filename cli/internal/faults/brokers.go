@@ -15,6 +15,7 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/internal/fault"
+	"blumfeld/internal/sorts"
 )
 
 const maxResponse = 16 << 20
@@ -153,6 +154,6 @@ func sum(brokers []*broker, id int) []total {
 			}
 		}
 	}
-	slices.SortStableFunc(totals, func(a, b total) int { return cmp.Compare(a.ID, b.ID) })
+	sorts.StableBy(totals, func(a, b total) int { return cmp.Compare(a.ID, b.ID) })
 	return totals
 }

@@ -17,6 +17,7 @@ import (
 	"blumfeld/internal/background"
 	"blumfeld/internal/backoff"
 	"blumfeld/internal/mirror"
+	"blumfeld/internal/sorts"
 )
 
 const (
@@ -118,7 +119,7 @@ func (l *link) route(ctx context.Context, tracks []*track) map[int32][]*cursor {
 	topics := make(map[string]*kmsg.MetadataResponseTopic)
 	for i := 0; failure == nil && i < len(answer.Topics); i++ {
 		if t := &answer.Topics[i]; t.Topic != nil {
-			slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
+			sorts.By(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
 			topics[*t.Topic] = t
 		}
 	}

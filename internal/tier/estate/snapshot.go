@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"blumfeld/internal/bucket"
+	"blumfeld/internal/sorts"
 	"blumfeld/internal/tier"
 )
 
@@ -69,7 +70,7 @@ func (c Cluster) versions(ctx context.Context, part string) (all []version, err 
 		}
 		return nil
 	})
-	slices.SortFunc(all, func(a, b version) int { return slices.Compare(b[:], a[:]) })
+	sorts.By(all, func(a, b version) int { return slices.Compare(b[:], a[:]) })
 	return all, err
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"blumfeld/broker/internal/mirrors"
 	"blumfeld/internal/mirror"
+	"blumfeld/internal/sorts"
 )
 
 // view has the offsets of the chosen groups in the topics of a job, at both ends.
@@ -33,7 +34,7 @@ func (v *view) report() []mirror.Group {
 		groups[name] = mirror.Group{Name: name, Skipped: why}
 	}
 	keys := slices.AppendSeq(slices.Collect(maps.Keys(v.source)), maps.Keys(v.here))
-	slices.SortFunc(keys, func(a, b key) int {
+	sorts.By(keys, func(a, b key) int {
 		return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	for _, k := range slices.Compact(keys) {
@@ -47,7 +48,7 @@ func (v *view) report() []mirror.Group {
 		}
 		groups[k.group] = g
 	}
-	return slices.SortedFunc(maps.Values(groups), func(a, b mirror.Group) int { return cmp.Compare(a.Name, b.Name) })
+	return sorts.Collect(maps.Values(groups), func(a, b mirror.Group) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 func offsetIn(positions map[key]position, k key) int64 {
