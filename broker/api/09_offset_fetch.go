@@ -102,7 +102,7 @@ func fetchGroupOffsets(d *Deps, r *Request, image *metadata.Image, g kmsg.Offset
 	out.Group = g.Group
 	version := r.Version
 	if refusal = cmp.Or(r.Check(acl.Describe, acl.Group(g.Group)), refusal); refusal != nil {
-		return refuseOffsets(g, stable, refusal)
+		return refuseOffsets(g, r.Software, refusal)
 	}
 	ask := group.FetchRequest{Group: g.Group, MemberID: valueOf(g.MemberID), MemberEpoch: g.MemberEpoch, RequireStable: stable}
 	names := make([]string, len(g.Topics)) // "" for an unknown topic id
@@ -123,7 +123,7 @@ func fetchGroupOffsets(d *Deps, r *Request, image *metadata.Image, g kmsg.Offset
 	}
 	got := d.Groups.FetchOffsets(ask)
 	if got.Err != nil {
-		return refuseOffsets(g, stable, got.Err)
+		return refuseOffsets(g, r.Software, got.Err)
 	}
 	if g.Topics == nil {
 		out.Topics = slices.DeleteFunc(allOffsets(image, version, got.Offsets), func(t kmsg.OffsetFetchResponseGroupTopic) bool {
@@ -166,14 +166,14 @@ func fetchGroupOffsets(d *Deps, r *Request, image *metadata.Image, g kmsg.Offset
 
 // refuseOffsets returns an error for a whole group.
 //
-// Deviation: with RequireStable, NOT_COORDINATOR also calls each partition unstable. Only then does librdkafka ask again; otherwise its
-// consumer keeps the partitions and never reads them.
-func refuseOffsets(g kmsg.OffsetFetchRequestGroup, stable bool, err error) kmsg.OffsetFetchResponseGroup {
+// Deviation: for librdkafka, NOT_COORDINATOR also calls each partition unstable. Only then does it ask again; otherwise its consumer keeps the
+// partitions and never reads them. Sarama would then overlook the error of the group.
+func refuseOffsets(g kmsg.OffsetFetchRequestGroup, client Software, err error) kmsg.OffsetFetchResponseGroup {
 	if errors.Is(err, kerr.CoordinatorNotAvailable) {
 		err = kerr.NotCoordinator // Java consumers before 3.9 end after COORDINATOR_NOT_AVAILABLE; Kafka replaces temporary errors in the same way
 	}
 	out := kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: code(err)}
-	if stable && errors.Is(err, kerr.NotCoordinator) {
+	if client.isLibrdkafka() && errors.Is(err, kerr.NotCoordinator) {
 		out.Topics = noOffsets(g.Topics, kerr.UnstableOffsetCommit)
 	}
 	return out

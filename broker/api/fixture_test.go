@@ -39,9 +39,10 @@ type fixture struct {
 	*Deps
 	table Index
 	// The sender of all requests, and its host.
-	sender Identity
-	host   string
-	log    *logLines // the lines of Logger
+	sender   Identity
+	host     string
+	software Software
+	log      *logLines // the lines of Logger
 	// broken has the path of a log directory. Every access to this directory fails, as if
 	// its disk were broken.
 	broken *atomic.Pointer[string]
@@ -303,7 +304,7 @@ func (f *fixture) request(req kmsg.Request) *Request {
 	header := protocol.Header{Key: req.Key(), Version: req.GetVersion()}
 	return &Request{
 		Request:  &protocol.Request{Header: header, Body: received(f.T, req)},
-		Listener: testListener, Received: time.Now(), Identity: f.sender, ClientHost: f.host,
+		Listener: testListener, Received: time.Now(), Identity: f.sender, ClientHost: f.host, Software: f.software,
 	}
 }
 

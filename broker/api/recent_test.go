@@ -86,9 +86,11 @@ func TestOldLeaderEpoch(t *testing.T) {
 	f.Groups.Lead(map[int32]int32{CoordinatorPartition("g", 50): present - 1})
 	equal(t, "OffsetFetch in an old epoch", ask[*kmsg.OffsetFetchResponse](f, fetch).Groups[0].ErrorCode, code(kerr.NotCoordinator))
 
-	// librdkafka asks again only for unstable partitions.
+	// librdkafka asks again only for unstable partitions. Sarama looks for another coordinator only without them.
 	fetch.Group, fetch.Topics = "g", []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{3}}}
 	fetch.Groups[0].Topics = []kmsg.OffsetFetchRequestGroupTopic{{Topic: "t", Partitions: []int32{3}}}
+	equal(t, "topics for other clients", len(ask[*kmsg.OffsetFetchResponse](f, fetch).Groups[0].Topics), 0)
+	f.software.Learn(&kmsg.ApiVersionsRequest{ClientSoftwareName: "confluent-kafka-python"})
 	got := ask[*kmsg.OffsetFetchResponse](f, fetch).Groups[0]
 	fetch.Version = 7
 	single := ask[*kmsg.OffsetFetchResponse](f, fetch)

@@ -29,3 +29,7 @@ func (s *Software) Learn(request kmsg.Request) {
 		s.minInitialDelayMs = 250
 	}
 }
+
+func (s Software) isLibrdkafka() bool {
+	return strings.Contains(s.name, "rdkafka") || strings.HasPrefix(s.name, "confluent-kafka")
+}
