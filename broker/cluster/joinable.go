@@ -305,7 +305,7 @@ func (j *Joinable) removed() error {
 			"stop the other node %[1]d, and start this one again with --join and a token", j.id, ErrRemoved)
 	}
 	return fmt.Errorf("node %d %w: to join as a new broker, give it another directory with --log-dirs. If recover-quorum has forgotten its join, "+
-		"it can return with its logs: move its folder `cluster` away, and start it with --join and a token", j.id, ErrRemoved)
+		"keep this directory: move its folder `cluster` away, and start it with --join and a token, before any unclean election", j.id, ErrRemoved)
 }
 
 // Leave implements Node.

@@ -2,7 +2,6 @@ package operator
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -129,12 +128,8 @@ func (a *adviser) revive(nodes ...*node) {
 			if strings.Contains(words, "cannot join") && a.repair(n) { // it has named the connection that fails
 				a.since, a.Advice = time.Now(), append(a.Advice, "last words: repair")
 			}
-			if others, _, ok := strings.Cut(words, "If recover-quorum has forgotten its join"); ok && a.quorumForced && !n.draining {
-				a.Advice = append(a.Advice, "last words: forgotten join")
-				a.must(os.RemoveAll(n.path("cluster")))
-			} else {
-				words = others
-			}
+			a.readmit(n)
+			words, _, _ = strings.Cut(words, forgottenJoin)
 			if strings.Contains(words, "another directory") && (n.reinstalled || n.copyRan && strings.Contains(words, "more voters")) { // it has run alone
 				a.Advice = append(a.Advice, "last words: another directory")
 				a.must(a.empty(n))

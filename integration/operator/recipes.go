@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // This file has the actions for which the docs give several steps.
@@ -159,12 +160,23 @@ func (w *world) recoverQuorum(lost ...*node) error {
 	return nil
 }
 
+const forgottenJoin = "If recover-quorum has forgotten its join"
+
+// readmit brings a node back with its logs, if it has ended with that advice.
+func (w *world) readmit(n *node) {
+	if w.quorumForced && !n.draining && !n.running() && strings.Contains(n.lastWords(), forgottenJoin) {
+		w.Advice = append(w.Advice, "last words: forgotten join")
+		w.must(os.RemoveAll(n.path("cluster")))
+		_ = w.join(n) // the next check tells
+	}
+}
+
 // resume has the steps after recover-quorum. What fails here shows in the next check.
 func (w *world) resume(survivor *node) {
 	_ = w.start(survivor)
 	_ = w.start(w.members()...)
 	for _, n := range except(w.members(), survivor) {
-		if w.script.Setup.Static && n.id <= staticVoters {
+		if w.readmit(n); w.script.Setup.Static && n.id <= staticVoters {
 			_ = w.retry(recipeTime, func() error {
 				return errors.Join(w.start(n), w.ask("cluster", "controllers", "add", fmt.Sprint(n.id), w.address(n, controllerPort)))
 			})
