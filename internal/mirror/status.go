@@ -33,7 +33,7 @@ type Status struct {
 	Extras
 }
 
-// Sum is the progress of some partitions, counted in offsets. It leaves out those whose ends are unknown.
+// Sum is the progress of some partitions, counted in offsets. Lag leaves out the Unknown ones. Percent is 0 if only they can lag.
 type Sum struct {
 	State   State   `json:"state"`
 	Copied  int64   `json:"copied"`

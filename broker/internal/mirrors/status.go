@@ -231,7 +231,9 @@ func count(s *mirror.Sum, p mirror.PartitionStatus) {
 	default:
 		s.Copied, s.Lag = plus(s.Copied, p.End-p.Start), plus(s.Lag, p.Lag)
 	}
-	if s.Percent = 100; s.Lag > 0 || s.Copied == 0 && s.Unknown > 0 {
+	if s.Percent = 100; s.KnownLag() < 0 {
+		s.Percent = 0
+	} else if s.Lag > 0 {
 		s.Percent = math.Floor(1000*float64(s.Copied)/max(float64(s.Copied)+float64(s.Lag), 1)) / 10
 	}
 }

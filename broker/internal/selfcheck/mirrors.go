@@ -55,8 +55,9 @@ func (m Mirrors) Conditions(sees Sees) (all []mirror.Condition) {
 		c := mirror.Condition{Name: name, Paused: spec.Paused, Closed: spec.Closed, Restored: spec.Restored && !spec.Closed}
 		for t := range image.Topics() {
 			if m.Of(t.Name) == name && sees(t.Name) {
-				addStates(&c, t)
-				c.Restored = spec.Restored
+				if addStates(&c, t) {
+					c.Restored = spec.Restored
+				}
 			}
 		}
 		for _, p := range m.Progress(name) {
@@ -73,8 +74,8 @@ func (m Mirrors) Conditions(sees Sees) (all []mirror.Condition) {
 	return all
 }
 
-func addStates(c *mirror.Condition, t *metadata.Topic) {
-	var copying, promoted bool
+func addStates(c *mirror.Condition, t *metadata.Topic) (copying bool) {
+	var promoted bool
 	for n, p := range t.Partitions {
 		copying, promoted = copying || p.Copy.Foreign(), promoted || p.Copy != nil && !p.Copy.ReadOnly()
 		if p.Copy.Foreign() && p.Copy.Stop != "" && p.Copy.Stop != string(mirror.Replacing) {
@@ -84,6 +85,7 @@ func addStates(c *mirror.Condition, t *metadata.Topic) {
 	if copying && promoted {
 		c.Split = append(c.Split, t.Name)
 	}
+	return copying
 }
 
 // AddFindings is an element of Broker.Checks.

@@ -140,7 +140,9 @@ func TestMirrorWithoutSourceClaimsNoLag(t *testing.T) {
 		p.create(mirror.Spec{})
 		p.awaitCaughtUp(topic)
 		heal := p.cut()
-		p.awaitStatus(func(s mirror.Status) bool { return s.KnownLag() < 0 && s.Unknown == 2 && s.Copied == 10 })
+		p.awaitStatus(func(s mirror.Status) bool {
+			return s.KnownLag() < 0 && s.Unknown == 2 && s.Copied == 10 && s.Percent == 0
+		})
 		heal()
 		p.awaitStatus(func(s mirror.Status) bool { return s.KnownLag() == 0 })
 		p.pause(true)
