@@ -89,7 +89,7 @@ func (p *Partition) appendFetched(leaderEpoch int32, records []byte, highWaterma
 		return -1, ErrComparing
 	}
 	if p.mayHaveForked() {
-		return -1, p.compareLast(leaderEpoch, records)
+		return -1, p.compareLast(leaderEpoch, records, highWatermark)
 	}
 	if p.agreement == asking { // the fetch was not at the log end
 		p.agreement = unproved

@@ -25,13 +25,16 @@ func (p *Partition) mayHaveForked() bool {
 }
 
 // compareLast takes the answer to a fetch at the last offset of the log. If two batches of one epoch differ, it cuts off this whole epoch.
-func (p *Partition) compareLast(leaderEpoch int32, records []byte) error {
-	theirs, _, err := batch.Next(records)
-	if err != nil {
-		return nil // the response had no room
-	}
+func (p *Partition) compareLast(leaderEpoch int32, records []byte, highWatermark int64) error {
+	defer p.waiters.notify(0)
 	log := p.Log()
 	at := log.Offsets()
+	theirs, _, err := batch.Next(records)
+	if err != nil && highWatermark == at.LogEnd-1 { // the leader can end here, and may take no write until this follower is in sync
+		return cmp.Or(p.cut(highWatermark), ErrComparing)
+	} else if err != nil {
+		return nil // the response had no room
+	}
 	s, err := log.Read(at.LogEnd-1, at.LogEnd, 0, true)
 	if err != nil && !errors.Is(err, kerr.CorruptMessage) {
 		return err
@@ -47,7 +50,6 @@ func (p *Partition) compareLast(leaderEpoch int32, records []byte) error {
 		p.unforkedIn = leaderEpoch
 		return ErrComparing
 	}
-	defer p.waiters.notify(0)
 	if own.LeaderEpoch() != theirs.LeaderEpoch() { // the usual uncommitted end of a former leader
 		return cmp.Or(p.cut(own.BaseOffset()), ErrComparing)
 	}
