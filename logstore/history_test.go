@@ -98,6 +98,8 @@ type history struct {
 	passed  int64 // the highest high watermark so far, but not above the end
 	durable int64 // records below this offset must survive a crash
 
+	usedEpochs map[int32]bool // nil if leader epochs only rise; see nextEpoch
+
 	// truncated has the batches that truncations removed. Until the next flush a crash may bring them back.
 	truncated []batch.Batch
 
@@ -142,6 +144,9 @@ func runHistory(t *testing.T, seed uint64, ran *tally) {
 		}
 	}()
 	h.cuts = cuts{seed: seed, rng: rand.New(rand.NewPCG(seed, 2))}
+	if seed%5 < 2 {
+		h.usedEpochs = map[int32]bool{h.epoch: true}
+	}
 	h.spent = map[sequenceRange]bool{}
 	h.cfg = smallConfig()
 	h.cfg.SegmentBytes = 500 + h.rng.IntN(4000)
@@ -217,6 +222,7 @@ func (h *history) step() {
 		h.dir.RunJobs()
 	}
 	h.manifestStep()
+	h.electionStep()
 	switch p := h.rng.IntN(100); {
 	case p < 50:
 		h.append()
@@ -227,12 +233,7 @@ func (h *history) step() {
 		_, err := h.log.Roll(h.clk.ms)
 		h.fatalIf(err)
 	case p < 66:
-		h.note("flush")
-		if h.log.recoveryPoint.Load() < h.end {
-			h.truncated = nil
-		}
-		h.fatalIf(h.log.Flush())
-		h.durable = h.end
+		h.flush()
 	case p < 67:
 		h.flushIfDue()
 	case p < 71:
@@ -363,6 +364,15 @@ func (h *history) retry(id int64) {
 	}
 }
 
+func (h *history) flush() {
+	h.note("flush")
+	if h.log.recoveryPoint.Load() < h.end {
+		h.truncated = nil
+	}
+	h.fatalIf(h.log.Flush())
+	h.durable = h.end
+}
+
 // replicate appends batches as a follower does. The offsets may have gaps, as after a compaction.
 func (h *history) replicate() {
 	var run []byte
@@ -424,7 +434,7 @@ func (h *history) truncate() {
 	h.end = at
 	h.hw, h.passed = min(h.hw, h.end), min(h.passed, h.end)
 	h.durable = min(h.durable, at)
-	h.epoch++
+	h.nextEpoch()
 	h.looseProducers = h.looseProducers || at < h.cleanedTo
 	h.resequence()
 	if held.Len() > 0 {
@@ -618,6 +628,6 @@ func (h *history) adoptRecovered(got []batch.Batch, mustSurvive int64, o Offsets
 	h.batches = append(all, got...)
 	h.end = o.LogEnd
 	h.durable = min(h.durable, h.end)
-	h.epoch++ // after a restart the leader has a new epoch
+	h.nextEpoch() // after a restart the leader has a new epoch
 	h.resequence()
 }

@@ -32,6 +32,10 @@ func (l *Log) recover() error {
 			return err
 		}
 	}
+	// The file of the epochs is right only below the recovery point, and retention has deleted all those records.
+	if point <= segments[0].base {
+		l.epochs.Clear()
+	}
 	// If the recovery point is the base of a segment, `seal` may have changed the previous segment after the last
 	// flush. So check the previous segment too.
 	first := segmentAt(segments, point-1)

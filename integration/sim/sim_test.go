@@ -137,6 +137,7 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 		"a follower has records that its leader gave up": {Seed: 1000427, Tiered: true, Only: oldMetadata},
 		"an in-sync follower asks for the producers":     {Seed: 1000732, Tiered: true, Only: oldMetadata},
 		"a follower has one record more than its leader": {Seed: 247476078998647, Tiered: true},
+		"retention passes an epoch that was given up":    {Seed: 247476079003764, Tiered: true},
 		"both epochs repeat after a roll-back":           {Seed: 1001609, Tiered: true, Only: oldMetadata},
 	} {
 		if err := Run(o); err != nil {
