@@ -19,6 +19,16 @@ type Position struct {
 	LastEpoch   int32 // leader epoch of the replica's record before Offset, -1 if there is none
 	LeaderEpoch int32 // leader epoch in which the replica follows
 	LogStart    int64 // first offset of the replica's log
+	Probe       bool  // the replica does not know yet whether its records are the leader's
+}
+
+// CurrentLeaderEpoch is the value for the request. A leader takes a fetch without an epoch for no progress, so a probe cannot bring the
+// replica into the ISR.
+func (p Position) CurrentLeaderEpoch() int32 {
+	if p.Probe {
+		return -1
+	}
+	return p.LeaderEpoch
 }
 
 // AppendFetched, Diverged and Restart take the answers of a leader. Their argument leaderEpoch is the epoch that
@@ -44,7 +54,7 @@ func (p *Partition) NextFetch() (next Position, ok bool) {
 	if p.checkFollows(s.LeaderEpoch) != nil || p.Log().Dir().Offline() != nil || p.silent(s.LeaderEpoch) {
 		return Position{}, false
 	}
-	next = Position{LastEpoch: -1, LeaderEpoch: s.LeaderEpoch}
+	next = Position{LastEpoch: -1, LeaderEpoch: s.LeaderEpoch, Probe: p.mayHaveForked()}
 	if epoch, ok := p.Log().LatestEpoch(); ok {
 		next.LastEpoch = epoch
 	}
@@ -54,10 +64,14 @@ func (p *Partition) NextFetch() (next Position, ok bool) {
 		// After a power failure, the follower first asks the leader whether its older records are right.
 		next.Offset = from
 		next.LastEpoch, _ = p.Log().EpochAt(from - 1)
-	} else if p.mayHaveForked() || p.agreement == asking {
+	} else if next.Probe {
+		if p.fork.in(s.LeaderEpoch) != askEnd {
+			next.Offset--
+		}
+	} else if p.agreement == asking {
 		next.Offset--
 	} else if s.Copy.Foreign() { // its epochs stay far below the partition's, and it can leave the ISR before the answer comes
-		p.unforkedIn = s.LeaderEpoch
+		p.fork = forkCheck{s.LeaderEpoch, unforked}
 	}
 	return next, true
 }
@@ -89,7 +103,7 @@ func (p *Partition) appendFetched(leaderEpoch int32, records []byte, highWaterma
 		return -1, ErrComparing
 	}
 	if p.mayHaveForked() {
-		return -1, p.compareLast(leaderEpoch, records, highWatermark)
+		return -1, p.compareLast(leaderEpoch, records)
 	}
 	if p.agreement == asking { // the fetch was not at the log end
 		p.agreement = unproved
@@ -253,7 +267,7 @@ func (p *Partition) restart(leaderEpoch int32, logStart int64, producers []byte)
 		return ErrComparing
 	}
 	if p.mayHaveForked() { // the leader has deleted the batch to compare
-		p.unforkedIn = leaderEpoch
+		p.fork = forkCheck{leaderEpoch, unforked}
 		return ErrComparing
 	}
 	start, ok := follow.RestartAt(followersView(log), logStart)

@@ -13,10 +13,32 @@ import (
 // Older metadata can have given one leader epoch to two leaders, and both can have acknowledged records. So a follower whose log is from before
 // the jump of the epochs compares its last batch with the leader's, and keeps what it cuts off. The callers hold `following`.
 
+// forkCheck is the state of this comparison in one leader epoch.
+type forkCheck struct {
+	epoch int32
+	step  forkStep
+}
+
+type forkStep uint8
+
+const (
+	askLast      forkStep = iota // fetch the last batch
+	askEnd                       // none came, so fetch at the log end: a leader with a shorter log then says where it diverges
+	askLastAgain                 // the leader has the batch, and sends it when a response has room
+	unforked
+)
+
+func (c forkCheck) in(leaderEpoch int32) forkStep {
+	if c.epoch != leaderEpoch {
+		return askLast
+	}
+	return c.step
+}
+
 // mayHaveForked reports whether equal epochs do not prove that the leader continues this log.
 func (p *Partition) mayHaveForked() bool {
 	s, log := p.State(), p.Log()
-	if s.LeaderEpoch < metadata.EpochGap || p.unforkedIn == s.LeaderEpoch || countedOn(s, p.nodeID) {
+	if s.LeaderEpoch < metadata.EpochGap || p.fork.in(s.LeaderEpoch) == unforked || countedOn(s, p.nodeID) {
 		return false
 	}
 	latest, ok := log.LatestEpoch()
@@ -24,14 +46,15 @@ func (p *Partition) mayHaveForked() bool {
 	return ok && at.LogEnd > at.LogStart && s.LeaderEpoch-latest > metadata.EpochGap/2
 }
 
-// compareLast takes the answer to a fetch at the last offset of the log. If two batches of one epoch differ, it cuts off this whole epoch.
-func (p *Partition) compareLast(leaderEpoch int32, records []byte, highWatermark int64) error {
+// compareLast takes the answer to a step. If two batches of one epoch differ, it cuts off this whole epoch.
+func (p *Partition) compareLast(leaderEpoch int32, records []byte) error {
 	defer p.waiters.notify(0)
 	log := p.Log()
 	at := log.Offsets()
 	theirs, _, err := batch.Next(records)
-	if err != nil && highWatermark == at.LogEnd-1 { // the leader can end here, and may take no write until this follower is in sync
-		return cmp.Or(p.cut(highWatermark), ErrComparing)
+	if step := p.fork.in(leaderEpoch); step == askEnd || step == askLast && err != nil {
+		p.fork = forkCheck{leaderEpoch, step + 1}
+		return ErrComparing
 	} else if err != nil {
 		return nil // the response had no room
 	}
@@ -47,7 +70,7 @@ func (p *Partition) compareLast(leaderEpoch int32, records []byte, highWatermark
 		}
 	}
 	if len(own) == 0 || own.BaseOffset() == theirs.BaseOffset() && own.CRC() == theirs.CRC() {
-		p.unforkedIn = leaderEpoch
+		p.fork = forkCheck{leaderEpoch, unforked}
 		return ErrComparing
 	}
 	if own.LeaderEpoch() != theirs.LeaderEpoch() { // the usual uncommitted end of a former leader

@@ -83,7 +83,7 @@ func fetchOnce(t *testing.T, leader, follower *Partition) {
 		return
 	}
 	r, err := leader.Fetch(FetchParams{
-		Offset: at.Offset, MaxBytes: 1 << 20, ReplicaID: follower.nodeID, CurrentLeaderEpoch: at.LeaderEpoch, LastFetchedEpoch: at.LastEpoch,
+		Offset: at.Offset, MaxBytes: 1 << 20, ReplicaID: follower.nodeID, CurrentLeaderEpoch: at.CurrentLeaderEpoch(), LastFetchedEpoch: at.LastEpoch,
 	})
 	if succeed(t, err); r.Diverging != nil {
 		succeed(t, follower.Diverged(at.LeaderEpoch, r.Diverging.Epoch, r.Diverging.EndOffset))
@@ -92,5 +92,7 @@ func fetchOnce(t *testing.T, leader, follower *Partition) {
 	defer r.Slice.Release()
 	run, err := r.Slice.AppendTo(nil)
 	succeed(t, err)
-	succeed(t, follower.AppendFetched(at.LeaderEpoch, run, r.Offsets.HighWatermark, r.Offsets.LogStart))
+	if err := follower.AppendFetched(at.LeaderEpoch, run, r.Offsets.HighWatermark, r.Offsets.LogStart); !errors.Is(err, ErrComparing) {
+		succeed(t, err)
+	}
 }

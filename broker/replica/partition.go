@@ -27,9 +27,8 @@ type Partition struct {
 
 	// The lock `following` is held while a follower changes its log, also while it truncates the log and waits for the disk. A
 	// change of leader first waits for this lock, and only then takes mu. So requests, which need mu, do not wait for the disk.
-	following sync.Mutex
-	// unforkedIn is the leader epoch in which compareLast has succeeded. `following` guards it.
-	unforkedIn int32
+	following  sync.Mutex
+	fork       forkCheck    // `following` guards it
 	silentFrom atomic.Int32 // a leader epoch, or 0; see Set.Renew
 	agreement  agreement    // `following` guards it
 

@@ -1,0 +1,48 @@
+package replica
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"blumfeld/controller/metadata"
+	"blumfeld/logstore"
+	"blumfeld/logstore/vfs"
+	"blumfeld/protocol/batch"
+)
+
+// Two replicas have led in one epoch. Whatever their lengths, the follower must join the ISR, and only with the leader's records.
+func TestForkedFollowerJoins(t *testing.T) {
+	for i := range 4 * 4 * 2 {
+		lengths, forked := []int{i % 4, i / 4 % 4}, i >= 16
+		t.Run(fmt.Sprint(lengths, forked), func(t *testing.T) {
+			var replicas []*Partition
+			for id := range int32(2) {
+				log := openPartition(t, openDir(t, vfs.NewMem(nil)), logstore.DefaultConfig()).Log()
+				for range lengths[id] {
+					w := batch.NewBuilder().Add(batch.Record{Value: fmt.Append(nil, forked && id == 1)})
+					_, err := log.AppendAsLeader(w.Build(), 5)
+					succeed(t, err)
+				}
+				p := newPartition(id, "t", 0, log, 2)
+				apply(t, p, metadata.PartitionState{LeaderEpoch: 5 + metadata.EpochGap, Replicas: []int32{0, 1}, ISR: []int32{0}})
+				replicas = append(replicas, p)
+			}
+			leader, follower := replicas[0], replicas[1]
+			for range 10 {
+				had := batchesOf(t, follower)
+				fetchOnce(t, leader, follower)
+				if _, _, joins := leader.ProposeISR(time.Time{}); !joins {
+					continue
+				}
+				if !bytes.Equal(slices.Concat(had...), slices.Concat(batchesOf(t, leader)...)) {
+					t.Error("the follower joins with other records than the leader's")
+				}
+				return
+			}
+			t.Error("the follower does not join")
+		})
+	}
+}
