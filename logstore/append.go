@@ -168,9 +168,6 @@ func (l *Log) WriteAsFollower(run []byte) (flushDue bool, err error) {
 		return false, err
 	}
 	defer l.release()
-	if err := l.dropDeletedFork(run); err != nil {
-		return false, err
-	}
 	if first, ok := l.startsInside(run); ok {
 		if err := l.moveBack(first.BaseOffset()); err != nil {
 			return false, err

@@ -32,10 +32,6 @@ func (l *Log) recover() error {
 			return err
 		}
 	}
-	// The file of the epochs is right only below the recovery point, and retention has deleted all those records.
-	if point <= segments[0].base {
-		l.epochs.Clear()
-	}
 	// If the recovery point is the base of a segment, `seal` may have changed the previous segment after the last
 	// flush. So check the previous segment too.
 	first := segmentAt(segments, point-1)
@@ -195,6 +191,11 @@ const recoveryChunk = 1 << 20
 func (l *Log) checkContinues(s *segment, b batch.Batch) error {
 	if b.BaseOffset() < s.next || !s.fits(b.LastOffset()) {
 		return fmt.Errorf("offsets %d to %d, the next offset is %d: %w", b.BaseOffset(), b.LastOffset(), s.next, kerr.CorruptMessage)
+	}
+	if s.next <= max(l.logStart.Load(), (*l.segments.Load())[0].base) {
+		// All earlier records are deleted, and their epochs prove nothing: the file can be older than a truncation, and an unclean
+		// election truncates no deleted batch.
+		return nil
 	}
 	if latest, ok := l.epochs.Latest(); ok && b.LeaderEpoch() >= 0 && b.LeaderEpoch() < latest {
 		return fmt.Errorf("leader epoch %d after leader epoch %d: %w", b.LeaderEpoch(), latest, kerr.CorruptMessage)

@@ -41,7 +41,7 @@ func TestKillAfterALowerEpoch(t *testing.T) {
 				d := openTestDirManual(t, mem, clk)
 				defer d.Close()
 				l := openTestLog(t, d, smallConfig())
-				if err := errors.Join(lead(l), l.Flush(), d.Checkpoint(), l.TruncateTo(fork), copyRecords(l, end, 3), deleteBefore(l, start)); err != nil {
+				if err := errors.Join(lead(l), l.Flush(), l.TruncateTo(fork), copyRecords(l, end, 3), deleteBefore(l, start)); err != nil {
 					t.Fatal(err)
 				}
 				if _, err := l.Retain(startMs); err != nil {

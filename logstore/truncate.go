@@ -27,6 +27,11 @@ func (l *Log) TruncateTo(offset int64) error {
 	if offset <= l.logStart.Load() && offset < l.logEnd.Load() {
 		return l.TruncateFullyAndStartAt(offset)
 	}
+	if l.logStart.Load() == l.logEnd.Load() { // a lower epoch can follow the deleted batches, so they must not return; see checkContinues
+		if err := l.SaveStart(); err != nil {
+			return err
+		}
+	}
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
 	if offset >= l.logEnd.Load() {
@@ -148,42 +153,6 @@ func (l *Log) startsInside(run []byte) (first batch.Batch, ok bool) {
 	}
 	first, _, err := batch.Next(run)
 	return first, err == nil && first.BaseOffset() < start && start <= first.LastOffset() && first.Validate() == nil
-}
-
-// dropDeletedFork removes the segments of a log whose records are all deleted, if they have a higher leader epoch than `run`. That can
-// follow an unclean election. The log has forgotten this epoch, but recovery would read it, and cut off `run`.
-func (l *Log) dropDeletedFork(run []byte) error {
-	end := l.logEnd.Load()
-	if l.logStart.Load() != end {
-		return nil
-	}
-	first, _, err := batch.Next(run)
-	if _, known := l.epochs.Latest(); known || err != nil || first.LeaderEpoch() < 0 {
-		return nil // appendRun judges
-	}
-	segments := *l.segments.Load()
-	epoch, err := segments[segmentAt(segments, end-1)].lastEpoch()
-	if errors.Is(err, kerr.CorruptMessage) || epoch > first.LeaderEpoch() {
-		return l.TruncateFullyAndStartAt(end)
-	}
-	return l.failed("append", err)
-}
-
-// lastEpoch returns the leader epoch of the last batch, or -1.
-func (s *segment) lastEpoch() (epoch int32, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if epoch = -1; s.size == 0 || s.removed {
-		return epoch, nil
-	}
-	indexed, _, err := s.offsets.Last(s)
-	if err == nil {
-		err = s.eachHeader(indexed.Pos, func(h header) error {
-			epoch = h.b.LeaderEpoch()
-			return nil
-		})
-	}
-	return epoch, err
 }
 
 // moveBack lets the segment of an empty log begin at a lower offset. The start and the end of the log stay.
