@@ -91,9 +91,15 @@ func (l *Log) CertainEndForEpoch(epoch int32) (foundEpoch int32, end int64, err 
 	if latest, _ := l.LatestEpoch(); foundEpoch == latest {
 		return foundEpoch, end, nil
 	}
+	end, err = l.EndOfBatches(end)
+	return foundEpoch, end, err
+}
+
+// EndOfBatches lowers an offset in a batch or in a gap to the end of the batch before it, but not below the log start.
+func (l *Log) EndOfBatches(end int64) (int64, error) {
 	for end > l.logStart.Load() {
 		if err := l.use(); err != nil {
-			return 0, 0, err
+			return 0, err
 		}
 		defer l.release()
 		segments := *l.segments.Load()
@@ -101,12 +107,12 @@ func (l *Log) CertainEndForEpoch(epoch int32) (foundEpoch int32, end int64, err 
 		_, last, err := s.truncationPoint(end)
 		switch {
 		case err == nil:
-			return foundEpoch, min(end, max(last, l.logStart.Load())), nil
+			return min(end, max(last, l.logStart.Load())), nil
 		case errors.Is(err, kerr.CorruptMessage):
-			return foundEpoch, end, nil // the reader of the damaged batch reports it
+			return end, nil // the reader of the damaged batch reports it
 		case !errors.Is(err, errSegmentChanged) && !s.isRemoved():
-			return 0, 0, l.failed("read", err)
+			return 0, l.failed("read", err)
 		}
 	}
-	return foundEpoch, end, nil
+	return end, nil
 }

@@ -284,7 +284,7 @@ func (s *Session) describe(k partitionKey, next Position) kmsg.FetchRequestTopic
 		p.PartitionMaxBytes = max(p.PartitionMaxBytes, own.grown)
 	}
 	p.FetchOffset, p.LogStartOffset = next.Offset, next.LogStart
-	p.CurrentLeaderEpoch, p.LastFetchedEpoch = next.CurrentLeaderEpoch(), next.LastEpoch
+	p.CurrentLeaderEpoch, p.LastFetchedEpoch = next.LeaderEpoch, next.LastEpoch
 	return p
 }
 

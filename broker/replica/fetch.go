@@ -147,7 +147,8 @@ func (p *Partition) fetch(f *FetchParams, unloaded error) (FetchResult, error) {
 	}
 	// A fetch without a leader epoch confirms no records. Perhaps the follower sent it before a change of leader, and
 	// has truncated its log since then.
-	if f.ReplicaID >= 0 && f.CurrentLeaderEpoch >= 0 && !f.Waited && !p.followerFetched(isr.Fetch{
+	confirms := f.ReplicaID >= 0 && f.CurrentLeaderEpoch >= 0 && f.ReplicaLogStart != probing && !f.Waited
+	if confirms && !p.followerFetched(isr.Fetch{
 		Replica: f.ReplicaID, BrokerEpoch: f.ReplicaEpoch, Offset: f.Offset, LogStart: f.ReplicaLogStart, Inactive: f.ReplicaInactive,
 	}) {
 		r.Slice.Release()

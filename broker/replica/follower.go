@@ -18,17 +18,7 @@ type Position struct {
 	Offset      int64 // the next record
 	LastEpoch   int32 // leader epoch of the replica's record before Offset, -1 if there is none
 	LeaderEpoch int32 // leader epoch in which the replica follows
-	LogStart    int64 // first offset of the replica's log
-	Probe       bool  // the replica does not know yet whether its records are the leader's
-}
-
-// CurrentLeaderEpoch is the value for the request. A leader takes a fetch without an epoch for no progress, so a probe cannot bring the
-// replica into the ISR.
-func (p Position) CurrentLeaderEpoch() int32 {
-	if p.Probe {
-		return -1
-	}
-	return p.LeaderEpoch
+	LogStart    int64 // first offset of the replica's log, or `probing`
 }
 
 // AppendFetched, Diverged and Restart take the answers of a leader. Their argument leaderEpoch is the epoch that
@@ -54,17 +44,20 @@ func (p *Partition) NextFetch() (next Position, ok bool) {
 	if p.checkFollows(s.LeaderEpoch) != nil || p.Log().Dir().Offline() != nil || p.silent(s.LeaderEpoch) {
 		return Position{}, false
 	}
-	next = Position{LastEpoch: -1, LeaderEpoch: s.LeaderEpoch, Probe: p.mayHaveForked()}
+	next = Position{LastEpoch: -1, LeaderEpoch: s.LeaderEpoch}
 	if epoch, ok := p.Log().LatestEpoch(); ok {
 		next.LastEpoch = epoch
 	}
 	at := p.Log().Offsets()
 	next.Offset, next.LogStart = at.LogEnd, at.LogStart
+	if p.mayHaveForked() {
+		next.LogStart = probing
+	}
 	if from, ok := p.Log().Unproven(); ok {
 		// After a power failure, the follower first asks the leader whether its older records are right.
 		next.Offset = from
 		next.LastEpoch, _ = p.Log().EpochAt(from - 1)
-	} else if next.Probe {
+	} else if next.LogStart == probing {
 		if p.fork.in(s.LeaderEpoch) != askEnd {
 			next.Offset--
 		}

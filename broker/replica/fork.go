@@ -13,6 +13,10 @@ import (
 // Older metadata can have given one leader epoch to two leaders, and both can have acknowledged records. So a follower whose log is from before
 // the jump of the epochs compares its last batch with the leader's, and keeps what it cuts off. The callers hold `following`.
 
+// probing replaces the log start in the fetches of this comparison. They confirm no records, so they cannot bring the follower into the ISR.
+// A leader of an earlier version counts them like other fetches.
+const probing = -2
+
 // forkCheck is the state of this comparison in one leader epoch.
 type forkCheck struct {
 	epoch int32
@@ -86,6 +90,11 @@ func (p *Partition) cut(to int64) error {
 	purged, err := log.Purged()
 	if err != nil {
 		return err
+	}
+	if p.mayHaveForked() { // the leader's epoch can end inside a batch of this log, and compareLast needs a batch at the log end
+		if to, err = log.EndOfBatches(to); err != nil {
+			return err
+		}
 	}
 	// After an unclean election, the leader can lack records that have made compaction remove older records from this log.
 	anew := to < log.Offsets().LogEnd && to < max(log.CleanedTo(), purged.End) && !countedOn(p.State(), p.nodeID)

@@ -15,14 +15,19 @@ import (
 
 // Two replicas have led in one epoch. Whatever their lengths, the follower must join the ISR, and only with the leader's records.
 func TestForkedFollowerJoins(t *testing.T) {
-	for i := range 4 * 4 * 2 {
-		lengths, forked := []int{i % 4, i / 4 % 4}, i >= 16
-		t.Run(fmt.Sprint(lengths, forked), func(t *testing.T) {
+	shapes := [][]int{{}, {1}, {2}, {1, 1}, {1, 2}, {1, 3}, {1, 1, 1}, {3, 1}} // records in each batch
+	n := len(shapes)
+	for i := range n * n * 2 {
+		logs, forked := [][]int{shapes[i%n], shapes[i/n%n]}, i >= n*n
+		t.Run(fmt.Sprint(logs, forked), func(t *testing.T) {
 			var replicas []*Partition
 			for id := range int32(2) {
 				log := openPartition(t, openDir(t, vfs.NewMem(nil)), logstore.DefaultConfig()).Log()
-				for range lengths[id] {
-					w := batch.NewBuilder().Add(batch.Record{Value: fmt.Append(nil, forked && id == 1)})
+				for b, records := range logs[id] {
+					w := batch.NewBuilder()
+					for range records {
+						w.Add(batch.Record{Value: fmt.Append(nil, logs[id][:b], forked && id == 1)})
+					}
 					_, err := log.AppendAsLeader(w.Build(), 5)
 					succeed(t, err)
 				}

@@ -83,11 +83,11 @@ func fetchOnce(t *testing.T, leader, follower *Partition) {
 		return
 	}
 	r, err := leader.Fetch(FetchParams{
-		Offset: at.Offset, MaxBytes: 1 << 20, ReplicaID: follower.nodeID, CurrentLeaderEpoch: at.CurrentLeaderEpoch(), LastFetchedEpoch: at.LastEpoch,
+		Offset: at.Offset, MaxBytes: 1 << 20, ReplicaID: follower.nodeID, CurrentLeaderEpoch: at.LeaderEpoch, LastFetchedEpoch: at.LastEpoch,
+		ReplicaLogStart: at.LogStart,
 	})
 	if succeed(t, err); r.Diverging != nil {
 		succeed(t, follower.Diverged(at.LeaderEpoch, r.Diverging.Epoch, r.Diverging.EndOffset))
-		return
 	}
 	defer r.Slice.Release()
 	run, err := r.Slice.AppendTo(nil)
