@@ -156,6 +156,7 @@ func (c *Controller) OfferLogsFrom(ctx context.Context, start func(t *metadata.T
 //
 // A later leader epoch alone does not make a log better than those in Crashed: the last leader can have committed records of an earlier epoch
 // without writing any itself. So another replica wins only with more of the same epoch, or with records of the last leader's own epoch.
+// A log whose records are all deleted has no epoch. A replica is known to continue it if it has seen this deletion.
 func longestLog(img *metadata.Image, p metadata.PartitionState) []int32 {
 	if best, ok := bestOffer(img, p); ok && best.Start >= leastStart(p, best) {
 		return []int32{best.Replica}
@@ -195,7 +196,8 @@ func bestOffer(img *metadata.Image, p metadata.PartitionState) (best metadata.Of
 		if offer.LeaderEpoch < 0 || best.LeaderEpoch < 0 { // retention has deleted all records of one log
 			newer = 0
 		}
-		if newer > 0 && !crashed && offer.LeaderEpoch < p.LeaderEpoch-1 {
+		mayDiverge := newer > 0 || best.LeaderEpoch < 0 && offer.LeaderEpoch >= 0 && offer.Start < best.End
+		if mayDiverge && !crashed && offer.LeaderEpoch < p.LeaderEpoch-1 {
 			continue
 		}
 		if cmp.Or(newer, cmp.Compare(offer.End, best.End)) > 0 {

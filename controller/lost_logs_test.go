@@ -30,17 +30,21 @@ func TestLongestLog(t *testing.T) {
 		offers []metadata.Offer
 		want   string
 	}{
-		"the last leader wins a tie":      {3, []metadata.Offer{offer(1, 5, 10), offer(2, 5, 10)}, "[2]"},
-		"the last leader is an old copy":  {3, []metadata.Offer{offer(1, 5, 10), offer(2, 5, 9)}, "[1]"},
-		"a later epoch beats more bytes":  {3, []metadata.Offer{offer(1, 6, 8), offer(2, 5, 10)}, "[1]"},
-		"an epoch before the last leader": {3, []metadata.Offer{offer(1, 5, 10), offer(2, 4, 10)}, "[2]"},
-		"retention has emptied a log":     {3, []metadata.Offer{offer(1, -1, 12), offer(2, 5, 10)}, "[1]"},
-		"the longest has missed a trim":   {3, []metadata.Offer{offer(1, 5, 12), from(7, offer(2, 5, 10))}, "[]"},
-		"the longest has made it up":      {3, []metadata.Offer{from(7, offer(1, 5, 12)), from(7, offer(2, 5, 10))}, "[1]"},
-		"a running broker has not spoken": {3, []metadata.Offer{offer(2, 5, 10)}, "[]"},
-		"a broker is starting":            {4, []metadata.Offer{offer(1, 5, 10), offer(2, 5, 10)}, "[]"},
-		"an offer is from an earlier run": {3, []metadata.Offer{{Replica: 1, End: 10}, offer(2, 5, 10)}, "[]"},
-		"no complete replica has its log": {3, []metadata.Offer{offer(1, 5, 10), offer(2, -1, -1)}, "[]"},
+		"the last leader wins a tie":       {3, []metadata.Offer{offer(1, 5, 10), offer(2, 5, 10)}, "[2]"},
+		"the last leader is an old copy":   {3, []metadata.Offer{offer(1, 5, 10), offer(2, 5, 9)}, "[1]"},
+		"a later epoch beats more bytes":   {3, []metadata.Offer{offer(1, 6, 8), offer(2, 5, 10)}, "[1]"},
+		"an epoch before the last leader":  {3, []metadata.Offer{offer(1, 5, 10), offer(2, 4, 10)}, "[2]"},
+		"retention has emptied a log":      {3, []metadata.Offer{offer(1, -1, 12), offer(2, 5, 10)}, "[1]"},
+		"no epoch is left to compare":      {3, []metadata.Offer{offer(1, 4, 12), from(10, offer(2, -1, 10))}, "[2]"},
+		"both have seen the deletion":      {3, []metadata.Offer{from(10, offer(1, 4, 12)), from(10, offer(2, -1, 10))}, "[1]"},
+		"the last leader has written more": {3, []metadata.Offer{offer(1, 6, 12), offer(2, -1, 10)}, "[1]"},
+		"the last leader has lost all":     {3, []metadata.Offer{offer(1, 4, 12), offer(2, -1, 0)}, "[1]"},
+		"the longest has missed a trim":    {3, []metadata.Offer{offer(1, 5, 12), from(7, offer(2, 5, 10))}, "[]"},
+		"the longest has made it up":       {3, []metadata.Offer{from(7, offer(1, 5, 12)), from(7, offer(2, 5, 10))}, "[1]"},
+		"a running broker has not spoken":  {3, []metadata.Offer{offer(2, 5, 10)}, "[]"},
+		"a broker is starting":             {4, []metadata.Offer{offer(1, 5, 10), offer(2, 5, 10)}, "[]"},
+		"an offer is from an earlier run":  {3, []metadata.Offer{{Replica: 1, End: 10}, offer(2, 5, 10)}, "[]"},
+		"no complete replica has its log":  {3, []metadata.Offer{offer(1, 5, 10), offer(2, -1, -1)}, "[]"},
 	} {
 		p := metadata.PartitionState{Leader: metadata.NoLeader, LeaderEpoch: 7, Replicas: []int32{1, 2, tt.third}, LastKnownELR: []int32{2}, Crashed: []int32{2}, Offers: tt.offers}
 		if got := fmt.Sprint(longestLog(img, p)); got != tt.want {

@@ -127,6 +127,7 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 	oldMetadata := []Fault{SwitchOff, Restore, RollBack, StoreDown, SwitchOff, Restore}
 	for name, o := range map[string]Options{
 		"the longest log has missed a deletion":          {Seed: 170822291041606},
+		"the complete log has only deleted records":      {Seed: 150709895757107},
 		"a topic is created again while a list is empty": {Seed: 155296347431167},
 		"a replaced leader yields to the tier":           {Seed: 3383, Tiered: true},
 		"records are deleted while the tier is off":      {Seed: 7518, Tiered: true},
