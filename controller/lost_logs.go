@@ -179,7 +179,8 @@ func bestOffer(img *metadata.Image, p metadata.PartitionState) (best metadata.Of
 		return best, false
 	}
 	notCrashed := func(id int32) bool { return !slices.Contains(p.Crashed, id) }
-	best, complete = metadata.Offer{LeaderEpoch: -1, End: -1}, false
+	best = metadata.Offer{LeaderEpoch: -1, End: -1}
+	crashedEpoch, crashedEnd := best.LeaderEpoch, best.End
 	for _, id := range slices.Concat(without(lastLeader(p), notCrashed), p.Crashed, p.Replicas) {
 		b, registered := img.Broker(id)
 		crashed := !notCrashed(id)
@@ -191,12 +192,17 @@ func bestOffer(img *metadata.Image, p metadata.PartitionState) (best metadata.Of
 			return best, false
 		}
 		offer := p.Offers[i]
-		complete = complete || crashed && offer.End >= 0
+		if crashed {
+			crashedEpoch, crashedEnd = max(crashedEpoch, offer.LeaderEpoch), max(crashedEnd, offer.End)
+		}
 		newer := cmp.Compare(offer.LeaderEpoch, best.LeaderEpoch)
 		if offer.LeaderEpoch < 0 || best.LeaderEpoch < 0 { // retention has deleted all records of one log
 			newer = 0
 		}
-		mayDiverge := newer > 0 || best.LeaderEpoch < 0 && offer.LeaderEpoch >= 0 && offer.Start < best.End
+		mayDiverge := newer > 0
+		if best.LeaderEpoch < 0 && offer.LeaderEpoch >= 0 && img.Format() >= metadata.Format5 { // earlier offers have no start
+			mayDiverge = offer.LeaderEpoch != crashedEpoch && offer.Start < crashedEnd
+		}
 		if mayDiverge && !crashed && offer.LeaderEpoch < p.LeaderEpoch-1 {
 			continue
 		}
@@ -204,5 +210,5 @@ func bestOffer(img *metadata.Image, p metadata.PartitionState) (best metadata.Of
 			best = offer
 		}
 	}
-	return best, complete
+	return best, crashedEnd >= 0
 }

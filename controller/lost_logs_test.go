@@ -20,7 +20,14 @@ func TestLongestLog(t *testing.T) {
 	if _, _, err := s.Txn(testContext(t), nil, ops); err != nil {
 		t.Fatal(err)
 	}
-	img := start(t, s, Options{NodeID: 9}).Image()
+	c := start(t, s, Options{NodeID: 9})
+	_, raise := c.Image().SetFormat(metadata.Format5)
+	rev, _, err := s.Txn(testContext(t), nil, []store.Op{raise})
+	if err != nil {
+		t.Fatal(err)
+	}
+	await(t, c, rev)
+	img := c.Image()
 	from := func(start int64, o metadata.Offer) metadata.Offer { o.Start = start; return o }
 	offer := func(id, epoch int32, end int64) metadata.Offer {
 		return metadata.Offer{Replica: id, BrokerEpoch: 1, LeaderEpoch: epoch, End: end}
@@ -39,6 +46,7 @@ func TestLongestLog(t *testing.T) {
 		"both have seen the deletion":      {3, []metadata.Offer{from(10, offer(1, 4, 12)), from(10, offer(2, -1, 10))}, "[1]"},
 		"the last leader has written more": {3, []metadata.Offer{offer(1, 6, 12), offer(2, -1, 10)}, "[1]"},
 		"the last leader has lost all":     {3, []metadata.Offer{offer(1, 4, 12), offer(2, -1, 0)}, "[1]"},
+		"an emptied log comes between":     {4, []metadata.Offer{from(12, offer(1, -1, 12)), offer(2, 5, 10), offer(4, 5, 99)}, "[4]"},
 		"the longest has missed a trim":    {3, []metadata.Offer{offer(1, 5, 12), from(7, offer(2, 5, 10))}, "[]"},
 		"the longest has made it up":       {3, []metadata.Offer{from(7, offer(1, 5, 12)), from(7, offer(2, 5, 10))}, "[1]"},
 		"a running broker has not spoken":  {3, []metadata.Offer{offer(2, 5, 10)}, "[]"},
