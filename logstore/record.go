@@ -112,7 +112,7 @@ func (l *Log) lowerToEnd(end int64) error {
 	})
 }
 
-// SaveStart makes the log start durable, if it is not. Concurrent callers share a sync. The caller must hold no locks.
+// SaveStart makes the log start durable, if it is not. Concurrent callers share a sync. The caller must hold no lock that requests need.
 func (l *Log) SaveStart() error {
 	d, start := l.dir, l.logStart.Load()
 	d.mu.Lock()

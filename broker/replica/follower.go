@@ -189,7 +189,11 @@ func (p *Partition) Diverged(leaderEpoch, epoch int32, end int64) error {
 		return fmt.Errorf("partition %s-%d must be truncated to offset %d, but it has not left the ISR and the ELR yet: %w",
 			p.topic, p.id, to, kerr.ReplicaNotAvailable)
 	}
-	return p.cut(to)
+	err := p.cut(to)
+	if err == nil && p.mayHaveForked() {
+		p.fork = forkCheck{leaderEpoch, askLastAgain}
+	}
+	return err
 }
 
 // errBeganAgain is returned for an answer after which the follower has emptied its log. The next fetch is at the new log end.
