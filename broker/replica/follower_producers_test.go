@@ -2,6 +2,7 @@ package replica
 
 import (
 	"testing"
+	"time"
 
 	"blumfeld/logstore"
 	"blumfeld/protocol/batch"
@@ -11,18 +12,24 @@ import (
 // follower becomes the leader. A producer that got no response for its last batch sends this batch again. The new leader must recognize
 // the duplicate.
 func TestFollowerKeepsProducersOfDeletedRecords(t *testing.T) {
+	t.Run("from the same leader", func(t *testing.T) { keepsProducers(t, 1) })
+	t.Run("from an earlier leader", func(t *testing.T) { keepsProducers(t, 0) })
+}
+
+func keepsProducers(t *testing.T, written int32) {
 	sent := func() batch.Batch {
 		b := batch.NewBuilder()
 		b.ProducerID, b.ProducerEpoch, b.BaseSequence = 7, 0, 0
-		return b.Add(batch.Record{Timestamp: 1, Value: []byte("v")}).Build()
+		return b.Add(batch.Record{Timestamp: time.Now().UnixMilli(), Value: []byte("v")}).Build()
 	}
 	p := testPartition(t, logstore.DefaultConfig(), self, 2)
-	apply(t, p, state(2, 1, self, 2))
+	apply(t, p, state(2, written, self, 2))
 	records := sent()
-	records.Stamp(0, 1)
-	if err := p.AppendFetched(1, records, 1, 0); err != nil {
+	records.Stamp(0, written)
+	if err := p.AppendFetched(written, records, 1, 0); err != nil {
 		t.Fatal(err)
 	}
+	apply(t, p, state(2, 1, self, 2))
 	if err := p.AppendFetched(1, nil, 1, 1); err != nil {
 		t.Fatal(err)
 	}

@@ -141,15 +141,16 @@ func (p *Partition) RestartFromTier(leaderEpoch int32, logStart int64, producers
 }
 
 // emptyAt empties the log of a follower whose leader starts at an offset. It must go on knowing the producers of the uploaded records.
+// A replica that can be elected does not ask its pointer whether there are any, because the leader's can be newer.
 func (p *Partition) emptyAt(start int64) error {
 	switch t, log := p.Tier(), p.Log(); {
-	case !t.HasRecords() || t.Start >= start:
-		return log.TruncateFullyAndStartAt(start)
 	case log.Offsets().HighWatermark >= start && countedOn(p.State(), p.nodeID):
 		return keepOnlyProducers(log, start)
 	case log.Offsets().LogEnd == start && countedOn(p.State(), p.nodeID): // it can be elected before the answer, so its log stays
 		p.agreement = asking
 		return ErrComparing
+	case !t.HasRecords() || t.Start >= start:
+		return log.TruncateFullyAndStartAt(start)
 	default: // its own can be wrong, and a fetch below the start brings the leader's
 		return cmp.Or(log.TruncateFullyAndStartAt(start-1), ErrComparing)
 	}
