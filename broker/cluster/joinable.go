@@ -128,7 +128,7 @@ func (j *Joinable) StartController(ctx context.Context, clusterID string) (*cont
 	if j.Alone() && (j.opts.Join.Secret.Shared() || len(c.Image().AwaitedBrokers()) > 0) {
 		err = j.keyring.CreateAuthority()
 	} else if !j.Alone() {
-		if err = join.CheckAdmitted(c.Image(), j.seat.later); err == nil {
+		if err = j.keyring.CheckAdmitted(c.Image(), j.seat.later); err == nil {
 			err = j.settleAddress(ctx, c)
 		}
 	}

@@ -28,7 +28,7 @@ type seat struct {
 	dirsID   func() string
 	voter    atomic.Pointer[managedVoter] // nil while the store is not a voter
 	quorum   atomic.Uint64                // see accept
-	later    []join.Member                // see join.CheckAdmitted; only for the start
+	later    []join.Member                // see join.Keyring.CheckAdmitted; only for the start
 	started  chan struct{}                // closed when the node has its controller and its server
 	telling  sync.Mutex                   // Store.SetVoters allows one caller; nobody else waits for it
 }

@@ -131,6 +131,7 @@ type grant struct {
 	Certificate []byte `json:"certificate"`
 	Roster      Roster `json:"roster"`
 	Rival       string `json:"rival,omitempty"` // only stored; in a file of its own it would outlast a new copy over this directory
+	Later       Member `json:"later,omitzero"`  // only stored
 }
 
 // standing is a parsed grant. It never changes.
@@ -140,10 +141,11 @@ type standing struct {
 	roster                 Roster
 	found                  map[Key]Member // at other addresses than in the roster; not stored
 	rival                  string         // the address at which another process has had this node's key
+	later                  Member         // has shown that this disk is an old copy; see CheckAdmitted
 }
 
 func (g grant) parse(key *ecdsa.PrivateKey) (s *standing, err error) {
-	s = &standing{id: g.NodeID, roster: g.Roster, rival: g.Rival}
+	s = &standing{id: g.NodeID, roster: g.Roster, rival: g.Rival, later: g.Later}
 	if s.authority, err = x509.ParseCertificate(g.Authority); err != nil {
 		return nil, err
 	}
@@ -176,7 +178,7 @@ func (f Folder) standing(key *ecdsa.PrivateKey) (s *standing, err error) {
 }
 
 func (f Folder) save(s *standing) error {
-	data, err := json.MarshalIndent(grant{s.id, s.authority.Raw, s.certificate.Raw, s.roster, s.rival}, "", "  ")
+	data, err := json.MarshalIndent(grant{s.id, s.authority.Raw, s.certificate.Raw, s.roster, s.rival, s.later}, "", "  ")
 	if err != nil {
 		return err
 	}

@@ -205,8 +205,9 @@ func (f Folder) MarkRecovered() error {
 	if data, err := f.read(standingFile); data == nil {
 		return err
 	}
-	if k, err := OpenKeyring(f, nil); err == nil && k.Joined() && k.standing.Load().rival != "" { // the next start reports damage
+	if k, err := OpenKeyring(f, nil); err == nil && k.Joined() && k.standing.Load().refuses() { // the next start reports damage
 		k.setRival("")
+		k.setLater(Member{})
 		if err := f.save(k.standing.Load()); err != nil {
 			return err
 		}

@@ -82,15 +82,31 @@ func (u Upkeep) laterMember(ctx context.Context, address string) (m Member) {
 
 // CheckAdmitted refuses metadata that is older than the admission of a running member. That member would be locked out, and go on leading
 // its partitions. The roster on the disk cannot decide this, because a crash can leave it behind the metadata.
-func CheckAdmitted(image *metadata.Image, later []Member) error {
+// The disk remembers that member like a rival.
+func (k *Keyring) CheckAdmitted(image *metadata.Image, later []Member) error {
+	if m := k.standing.Load().later; m != (Member{}) && k.OnlyVoter() {
+		later = append(slices.Clip(later), m)
+	}
 	for _, m := range later {
 		if !rosterOf(image).has(m.Key) {
+			k.setLater(m)
 			return fmt.Errorf("this disk is from before node %d at %s became a member: bring back the newest disk; "+
-				"if it is lost, stop all nodes, and run `blumfeld restore FILE` or `blumfeld recover` on node %[1]d", m.NodeID, printable(m.Address()))
+				"if it is lost, stop all nodes, and run `blumfeld restore FILE` or `blumfeld recover` on node %[1]d; "+
+				"if that node is gone for good too, run `blumfeld recover-quorum %[3]d` on this one", m.NodeID, printable(m.Address()), k.standing.Load().id)
 		}
 	}
+	k.setLater(Member{})
 	return nil
 }
+
+func (k *Keyring) setLater(m Member) {
+	if k.standing.Load().later != m {
+		k.change(func(next *standing) bool { next.later = m; return true })
+	}
+}
+
+// refuses reports whether the disk remembers a reason not to start.
+func (s *standing) refuses() bool { return s.rival != "" || s.later != Member{} }
 
 // OnlyVoter reports whether the roster has no other voter than this node.
 func (k *Keyring) OnlyVoter() bool {

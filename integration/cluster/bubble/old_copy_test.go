@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"blumfeld/broker/join"
 	"blumfeld/controller/store"
 	"blumfeld/integration/wait"
 	"blumfeld/internal/atomicfile"
@@ -151,6 +152,10 @@ func TestOnlyVoterFromBeforeAReplacement(t *testing.T) {
 		c, putBack := withReplacedMember(t)
 		putBack()
 		c.wantRefusal(0, "from before node 2")
+		c.Kill(1) // a service manager tries until the member is down for a moment
+		c.wantRefusal(0, "from before node 2")
+		c.Check(join.Folder{FS: c.node[0].disk, MetadataDir: dataDir}.MarkRecovered())
+		c.run(0)
 	})
 }
 
