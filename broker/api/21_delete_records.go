@@ -96,12 +96,6 @@ type newStart struct {
 // leastTierWait lets a request with a short timeout take effect, as it does in other topics.
 const leastTierWait = 5 * time.Second
 
-// isTiered includes a tier that is off: after a restore the bucket can have a newer manifest, which must not bring deleted records back.
-func isTiered(p *replica.Partition) bool {
-	t := p.Tier()
-	return p.Log().Config().Tiered || t.Live() || t.Off || t.Start > 0
-}
-
 // deleteTiered moves the starts of the tiered partitions, and returns all that have not failed. The metadata comes first: a local start
 // alone only says that the records are in the bucket.
 func deleteTiered(ctx context.Context, d *Deps, waits []newStart, deadline time.Time, out *kmsg.DeleteRecordsResponse) (moved []newStart) {
@@ -109,7 +103,7 @@ func deleteTiered(ctx context.Context, d *Deps, waits []newStart, deadline time.
 	defer cancel()
 	for _, w := range waits {
 		p, o := w.partition, &out.Topics[w.topicAt].Partitions[w.partitionAt]
-		if w.tiered || isTiered(p) { // it can have become tiered meanwhile
+		if w.tiered || d.Tier.OwnsStart(p) { // it can have become tiered meanwhile
 			err := d.Tier.DeleteRecords(ctx, p, w.leaderEpoch, w.low)
 			if errors.Is(err, kerr.FencedLeaderEpoch) || p.CheckLeader(w.leaderEpoch) != nil {
 				err = kerr.NotLeaderForPartition
@@ -167,7 +161,7 @@ func deleteBelow(d *Deps, topic string, partition int32, offset int64) (newStart
 		if offset < 0 || offset > log.Offsets().HighWatermark {
 			return kerr.OffsetOutOfRange
 		}
-		if done.low, done.tiered = offset, isTiered(p); !done.tiered {
+		if done.low, done.tiered = offset, d.Tier.OwnsStart(p); !done.tiered {
 			done.low, err = p.DeleteRecordsBefore(offset)
 		}
 		return err

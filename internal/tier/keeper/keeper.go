@@ -68,6 +68,21 @@ func New(o Options) *Keeper {
 	return k
 }
 
+// OwnsStart reports whether a deletion must go through DeleteRecords. That includes a tier that is off, even without a pointer: after a restore
+// the bucket can have a newer manifest, which must not bring deleted records back. The Keeper can be nil.
+func (k *Keeper) OwnsStart(p *replica.Partition) bool {
+	if k == nil {
+		return false
+	}
+	if at := p.Tier(); p.Log().Config().Tiered || at.Live() || at.Off || at.Start > 0 {
+		return true
+	}
+	image := k.o.Controller.Image()
+	topic, ok := image.TopicByID(p.TopicID())
+	_, absent := k.o.Bucket.(bucket.Absent)
+	return ok && !absent && image.Format() >= metadata.Format5 && k.o.Policy(image, topic).DeleteOnDisable
+}
+
 // DeleteRecords moves the start of a tiered partition for good. It does not need the bucket.
 func (k *Keeper) DeleteRecords(ctx context.Context, p *replica.Partition, leaderEpoch int32, offset int64) error {
 	if offset <= p.Tier().Start {
