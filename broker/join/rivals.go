@@ -92,7 +92,9 @@ func (k *Keyring) CheckAdmitted(image *metadata.Image, later []Member) error {
 			k.setLater(m)
 			return fmt.Errorf("this disk is from before node %d at %s became a member: bring back the newest disk; "+
 				"if it is lost, stop all nodes, and run `blumfeld restore FILE` or `blumfeld recover` on node %[1]d; "+
-				"if that node is gone for good too, run `blumfeld recover-quorum %[3]d` on this one", m.NodeID, printable(m.Address()), k.standing.Load().id)
+				"if that node is gone for good too, run `blumfeld recover-quorum %[3]d` on this one. "+
+				"But if the cluster works with other voters, keep this disk, and join with this id and another directory",
+				m.NodeID, printable(m.Address()), k.standing.Load().id)
 		}
 	}
 	k.setLater(Member{})

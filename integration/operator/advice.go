@@ -14,9 +14,10 @@ const thinkTime = 7 * time.Second
 // adviser is the operator during a check. It knows which machines are gone, and otherwise does what it is told.
 type adviser struct {
 	*world
-	since time.Time // of the last remedy that was new
-	began time.Time // of the check, or of the last start or repair that was new
-	tried map[string]time.Time
+	since  time.Time // of the last remedy that was new
+	began  time.Time // of the check, or of the last start or repair that was new
+	tried  map[string]time.Time
+	voters int // in the last status
 }
 
 // due reports whether to try a remedy now, and notes the try.
@@ -63,6 +64,7 @@ func (a *adviser) follow(s status) {
 			}
 		}
 	}
+	a.voters = len(s.Controllers)
 	a.revive(stopped...)
 	if best == nil || time.Since(a.began) < thinkTime {
 		return
@@ -130,7 +132,9 @@ func (a *adviser) revive(nodes ...*node) {
 			}
 			a.readmit(n)
 			words, _, _ = strings.Cut(words, forgottenJoin)
-			if strings.Contains(words, "another directory") && (n.reinstalled || n.copyRan && strings.Contains(words, "more voters")) { // it has run alone
+			words, _, outgrown := strings.Cut(words, "if the cluster works with other voters")
+			ranAlone := strings.Contains(words, "another directory") && (n.reinstalled || n.copyRan && strings.Contains(words, "more voters"))
+			if ranAlone || outgrown && a.voters > 1 {
 				a.Advice = append(a.Advice, "last words: another directory")
 				a.must(a.empty(n))
 				words = "--join"
