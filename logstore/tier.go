@@ -72,6 +72,10 @@ func (l *Log) ProducersAt(offset int64) ([]byte, error) {
 	defer l.release()
 	state := producer.NewState(&l.dir.producers)
 	l.mu.Lock()
+	if offset == l.logEnd.Load() { // a replay would be slow, and could miss a marker in a damaged segment
+		defer l.mu.Unlock()
+		return l.producers.Snapshot(), nil
+	}
 	from, err := l.restoreProducers(&state, offset)
 	l.mu.Unlock()
 	if err == nil && from < offset {

@@ -44,6 +44,7 @@ func (p *Partition) NextFetch() (next Position, ok bool) {
 	if p.checkFollows(s.LeaderEpoch) != nil || p.Log().Dir().Offline() != nil || p.silent(s.LeaderEpoch) {
 		return Position{}, false
 	}
+	p.wasOutside = p.wasOutside || !countedOn(s, p.nodeID)
 	next = Position{LastEpoch: -1, LeaderEpoch: s.LeaderEpoch}
 	if epoch, ok := p.Log().LatestEpoch(); ok {
 		next.LastEpoch = epoch

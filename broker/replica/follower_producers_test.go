@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -39,5 +40,21 @@ func keepsProducers(t *testing.T, written int32) {
 	apply(t, p, state(self, 2, self, 2))
 	if a, err := p.Append(sent(), -1, Verification{}); err != nil || !a.Duplicate || a.BaseOffset != 0 {
 		t.Errorf("the repeated batch: result %+v and error %v, want a duplicate at offset 0", a, err)
+	}
+}
+
+// The leader has no epochs left to compare, so a fetch at its start brings even a diverged follower into the ISR.
+func TestJoinerAsksForProducers(t *testing.T) {
+	p := testPartition(t, logstore.DefaultConfig(), self)
+	mustAppend(t, p)
+	s := state(2, 5, self, 2)
+	s.ISR = []int32{2}
+	apply(t, p, s)
+	p.NextFetch()
+	s.ISR, s.PartitionEpoch = s.Replicas, s.PartitionEpoch+1
+	apply(t, p, s)
+	err := p.AppendFetched(5, nil, 1, 1)
+	if next, _ := p.NextFetch(); !errors.Is(err, ErrComparing) || next.Offset != 0 {
+		t.Errorf("the answer has the result %v, and the next fetch is %+v; want one below the leader's start", err, next)
 	}
 }

@@ -31,6 +31,7 @@ type Partition struct {
 	fork       forkCheck    // `following` guards it
 	silentFrom atomic.Int32 // a leader epoch, or 0; see Set.Renew
 	agreement  agreement    // `following` guards it
+	wasOutside bool         // it has fetched in this leader epoch while no election counted on it; `following` guards it
 
 	// mu guards the role. Appends and fetches hold its read lock. So a change of leader waits for them, and no append
 	// or fetch runs in an old epoch.
@@ -174,7 +175,7 @@ func (p *Partition) setState(s *metadata.PartitionState) error {
 		p.Log().HoldPurges(math.MaxInt64) // no replica copies from a follower
 	}
 	if newEpoch {
-		p.agreement = unproved
+		p.agreement, p.wasOutside = unproved, false
 		p.wake()
 	} else if changed {
 		p.waiters.notify(0)

@@ -144,7 +144,7 @@ func (p *Partition) RestartFromTier(leaderEpoch int32, logStart int64, producers
 // A replica that can be elected does not ask its pointer whether there are any, because the leader's can be newer.
 func (p *Partition) emptyAt(start int64) error {
 	switch t, log := p.Tier(), p.Log(); {
-	case log.Offsets().HighWatermark >= start && countedOn(p.State(), p.nodeID):
+	case log.Offsets().HighWatermark >= start && countedOn(p.State(), p.nodeID) && !p.wasOutside:
 		return keepOnlyProducers(log, start)
 	case log.Offsets().LogEnd == start && countedOn(p.State(), p.nodeID): // it can be elected before the answer, so its log stays
 		p.agreement = asking
