@@ -31,7 +31,7 @@ func Restore(ctx context.Context, c Config, file string, out io.Writer) error {
 
 // Recover rebuilds lost metadata from the logs and the bucket; see [repair.Recover] and [repair.TakeOver].
 func Recover(ctx context.Context, c Config, out io.Writer) error {
-	if done, err := repair.TakeOver(ctx, c.rebuildOptions(), out); done || err != nil {
+	if done, err := repair.TakeOver(ctx, c.rebuildOptions(out), out); done || err != nil {
 		return err
 	}
 	return c.withNewMetadata(ctx, out, func(o repair.Options) error { return repair.Recover(ctx, o, out) })
@@ -82,10 +82,10 @@ func (c Config) repairOptions() repair.Options {
 	return repair.Options{Options: c.dirOptions(), Network: c.Network, OpenStore: c.OpenStore, Files: c.MetadataFiles}
 }
 
-func (c Config) rebuildOptions() repair.Options {
+func (c Config) rebuildOptions(out io.Writer) repair.Options {
 	c, o := c.complete(), c.repairOptions()
 	if c.hasBucket() {
-		o.Bucket, o.HasServed, o.WasInCluster = c.openBucket(), c.logsHave("broker.dirs") || c.logsHave("broker.stamp"), c.wasInCluster()
+		o.Bucket, o.HasServed, o.WasInCluster = c.openBucket(out), c.logsHave("broker.dirs") || c.logsHave("broker.stamp"), c.wasInCluster()
 	}
 	return o
 }

@@ -240,7 +240,7 @@ func Token(ctx context.Context, c Config, out io.Writer) error {
 
 // withNewMetadata runs a command that fills an empty metadata store. This store has no members, so a member becomes a single node.
 func (c Config) withNewMetadata(ctx context.Context, out io.Writer, fill func(repair.Options) error) error {
-	c, o := c.complete(), c.rebuildOptions()
+	c, o := c.complete(), c.rebuildOptions(out)
 	k, err := join.OpenKeyring(c.folder(), c.Now)
 	damaged := errors.Is(err, join.ErrDamaged)
 	if err != nil && !damaged {

@@ -1,4 +1,5 @@
-// Package bucket owns the contract of an object store. It must not know what the objects mean.
+// Package bucket owns the contract of an object store, and the [Pool] that bounds and repeats all requests to it. It must not know what the
+// objects mean.
 package bucket
 
 import (

@@ -63,7 +63,7 @@ func (s *Store) deleteBatch(ctx context.Context, keys []string) error {
 
 func (s *Store) deleteEach(ctx context.Context, keys []string) error {
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(8)
+	group.SetLimit(bucket.MaxRequests)
 	for _, key := range keys {
 		group.Go(func() error {
 			if err := s.do(ctx, request{method: http.MethodDelete, key: key}); !errors.Is(err, bucket.ErrNotFound) {

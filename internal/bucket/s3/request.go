@@ -7,19 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/bucket"
 )
 
-// Callers try again later, and report the error meanwhile. So the retries here only bridge short faults.
 const (
-	maxAttempts = 5
-	retryWithin = 20 * time.Second
 	// An attempt ends after this time without a byte. A store needs longer to write, list or delete, and the buffer of a socket hides progress.
 	downloadPatience, otherPatience = 15 * time.Second, time.Minute
 	// deadline ends an attempt that trickles. It allows 32 MiB at 36 KiB/s.
@@ -35,6 +33,18 @@ type request struct {
 	size   int64
 	md5    string
 	read   func(*http.Response) error // gets each successful answer
+}
+
+func (r request) kind() bucket.Kind {
+	switch {
+	case r.method == http.MethodPut:
+		return bucket.KindPut
+	case r.method != http.MethodGet:
+		return bucket.KindDelete
+	case r.query != nil:
+		return bucket.KindList
+	}
+	return bucket.KindGet
 }
 
 // lasting is an error that another attempt would only repeat.
@@ -54,37 +64,51 @@ func (s *Store) do(ctx context.Context, r request) (err error) {
 			return err
 		}
 	}
-	began, pauses := time.Now(), backoff.Backoff{Min: 50 * time.Millisecond, Max: time.Second}
-	for attempt := 1; ; attempt++ {
+	return s.o.Pool.Do(ctx, r.kind(), func() error {
 		in, err := s.load(ctx)
 		if err != nil {
 			return err
 		}
 		region := *cmp.Or(s.region.Load(), &in.region)
-		if err = s.attempt(ctx, in, region, r); err == nil {
-			return nil
-		}
-		pause := pauses.Next()
-		pause += rand.N(pause)
-		refused, _ := errors.AsType[*refusal](err)
-		switch {
-		case refused != nil && refused.movesFrom(region):
-			s.region.Store(&refused.Region)
-			pause = 0
-		case refused != nil && refused.unauthorized(), errors.Is(err, errNoCredentials), errors.As(err, new(*tls.CertificateVerificationError)):
-			if !s.forget(in) {
-				return err
-			}
-		case refused != nil && refused.throttles():
-			pause = max(8*pause, refused.retryAfter)
-		case refused != nil && !refused.passes(), errors.As(err, new(lasting)):
+		if err = s.attempt(ctx, in, region, r); err == nil || ctx.Err() != nil {
 			return err
 		}
-		if attempt == maxAttempts || time.Since(began)+pause > retryWithin || !backoff.Sleep(ctx, pause) {
-			return err
-		}
-	}
+		return s.classify(in, region, err)
+	})
 }
+
+// classify marks the error of an attempt if the next one may succeed, and removes its cause if it can.
+func (s *Store) classify(in *session, region string, err error) error {
+	refused, _ := errors.AsType[*refusal](err)
+	silent, _ := errors.AsType[*silence](err)
+	switch {
+	case refused != nil && refused.movesFrom(region):
+		s.region.Store(&refused.Region)
+		return &bucket.Transient{Err: err, Resolved: true}
+	case refused != nil && refused.unauthorized(), errors.Is(err, errNoCredentials), errors.As(err, new(*tls.CertificateVerificationError)):
+		if !s.forget(in) {
+			return err
+		}
+		return &bucket.Transient{Err: err, Resolved: true}
+	case refused != nil && refused.throttles():
+		return &bucket.Transient{Err: err, Throttled: true, RetryAfter: refused.retryAfter}
+	case refused != nil && !refused.passes(), errors.As(err, new(lasting)):
+		return err
+	case silent != nil && silent.reused: // a NAT or a load balancer that has forgotten this connection has forgotten the idle ones too
+		in.transport.CloseIdleConnections()
+		return &bucket.Transient{Err: err, Resolved: true}
+	}
+	return &bucket.Transient{Err: err}
+}
+
+// silence ends an attempt that makes no progress.
+type silence struct {
+	host     string
+	patience time.Duration
+	reused   bool // the connection has served before, and no byte of this answer has arrived
+}
+
+func (s *silence) Error() string { return fmt.Sprintf("%s has not answered for %v", s.host, s.patience) }
 
 func (s *Store) attempt(ctx context.Context, in *session, region string, r request) error {
 	ctx, stop := context.WithTimeoutCause(ctx, deadline, errors.New("the store is too slow"))
@@ -94,13 +118,18 @@ func (s *Store) attempt(ctx context.Context, in *session, region string, r reque
 		return err
 	}
 	u, patience := s.locate(in.endpoint, region, r), otherPatience
-	downloads := r.method == http.MethodGet && r.query == nil
+	downloads := r.kind() == bucket.KindGet
 	if downloads {
 		patience = downloadPatience
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	watch := time.AfterFunc(patience, func() { cancel(fmt.Errorf("%s has not answered for %v", u.Host, patience)) })
+	var reused atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn:              func(c httptrace.GotConnInfo) { reused.Store(c.Reused) },
+		GotFirstResponseByte: func() { reused.Store(false) },
+	})
+	watch := time.AfterFunc(patience, func() { cancel(&silence{u.Host, patience, reused.Load()}) })
 	defer watch.Stop()
 
 	req := (&http.Request{Method: r.method, URL: u, Header: http.Header{"User-Agent": {"blumfeld"}}, ContentLength: r.size}).WithContext(ctx)

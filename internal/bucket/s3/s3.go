@@ -29,6 +29,8 @@ type Options struct {
 	AccessKeyID, SecretAccessKey string
 	InstanceRole                 bool // allows requests to the metadata service of EC2
 
+	Pool *bucket.Pool // nil: one of its own
+
 	dial func(ctx context.Context, network, address string) (net.Conn, error) // for tests
 }
 
@@ -45,6 +47,9 @@ type Store struct {
 
 // Open reads no file and sends no request.
 func Open(o Options) *Store {
+	if o.Pool == nil {
+		o.Pool = bucket.NewPool()
+	}
 	return &Store{o: o, loading: make(chan struct{}, 1), hashers: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 }
 

@@ -28,7 +28,7 @@ const (
 	// reloadPause keeps a wrong key from causing a login for each request.
 	reloadPause = 10 * time.Second
 	// keptConnections spares parallel downloads their handshakes.
-	keptConnections = 128
+	keptConnections = bucket.MaxRequests
 )
 
 // session is what the options and AWS's variables and files have said at one time.

@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"blumfeld/broker/replica"
+	"blumfeld/internal/bucket"
 	"blumfeld/internal/tier"
 )
 
 const (
-	// Downloads at a time. Indexes have their own, so that they never wait behind records.
-	chunkDownloads, indexDownloads = 96, 32
+	// The cache orders the downloads, so it starts no more than the pool runs. Indexes have their own part, and never wait behind records.
+	chunkDownloads, indexDownloads = bucket.MaxRequests * 3 / 4, bucket.MaxRequests / 4
 	// maxAhead is the largest number of chunks that are downloaded ahead of one reader.
 	maxAhead = 80
 	// A chunk keeps its place for unreadFor until its first read, and then for begunFor. If readers need more than the cache has, they take

@@ -57,7 +57,7 @@ func New(o Options) *Reader {
 		o.CacheBytes = 128 << 20
 	}
 	r := &Reader{o: o, cache: cache{limit: o.CacheBytes, quota: o.Quota}, blocked: make(chan struct{}, 1)}
-	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.ctx, r.cancel = context.WithCancel(bucket.WithJob(context.Background(), bucket.Reads))
 	return r
 }
 
