@@ -15,6 +15,7 @@ import (
 	"blumfeld/broker/registry"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/bucket"
 	"blumfeld/internal/tier"
 	"blumfeld/internal/tier/estate"
 )
@@ -143,13 +144,18 @@ func (c *comeback) read(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	for _, part := range slices.Sorted(slices.Values(parts)) {
-		s, damaged, err := c.cluster.Load(ctx, part)
-		switch c.damaged = append(c.damaged, damaged...); {
-		case err != nil:
-			return err
+	slices.Sort(parts)
+	snapshots, damaged := make([]*estate.Snapshot, len(parts)), make([][]error, len(parts))
+	if err := bucket.Each(ctx, len(parts), bucket.MaxRequests, func(ctx context.Context, i int) (err error) {
+		snapshots[i], damaged[i], err = c.cluster.Load(ctx, parts[i])
+		return err
+	}); err != nil {
+		return err
+	}
+	for i, s := range snapshots {
+		switch c.damaged = append(c.damaged, damaged[i]...); {
 		case s == nil:
-		case part != estate.MetadataPart:
+		case parts[i] != estate.MetadataPart:
 			c.parts = append(c.parts, s)
 		default:
 			c.snapshot = s

@@ -9,8 +9,6 @@ import (
 	"net/url"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"blumfeld/internal/bucket"
 )
 
@@ -62,15 +60,10 @@ func (s *Store) deleteBatch(ctx context.Context, keys []string) error {
 }
 
 func (s *Store) deleteEach(ctx context.Context, keys []string) error {
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(bucket.MaxRequests)
-	for _, key := range keys {
-		group.Go(func() error {
-			if err := s.do(ctx, request{method: http.MethodDelete, key: key}); !errors.Is(err, bucket.ErrNotFound) {
-				return err
-			}
-			return nil
-		})
-	}
-	return group.Wait()
+	return bucket.Each(ctx, len(keys), bucket.MaxRequests, func(ctx context.Context, i int) error {
+		if err := s.do(ctx, request{method: http.MethodDelete, key: keys[i]}); !errors.Is(err, bucket.ErrNotFound) {
+			return err
+		}
+		return nil
+	})
 }

@@ -1,5 +1,5 @@
 // Package estate owns what a bucket has of a whole cluster: its owners, its snapshots, and which topics exist. It must not know logs,
-// requests, or what a snapshot means. It has no goroutine and no clock, so that the simulation can call it.
+// requests, or what a snapshot means. It has no clock, and only [Cluster.TopicsSince] has goroutines, so that the simulation can call it.
 //
 // # Objects
 //

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/bucket"
@@ -39,7 +40,11 @@ func (c Cluster) Topics(ctx context.Context) ([]Topic, error) {
 	return c.TopicsSince(ctx, func(metadata.Edition, int32) tier.Pointer { return tier.Pointer{} })
 }
 
-// TopicsSince returns the topics that have objects or a mark, sorted by their ids. `known` returns the pointers of older metadata.
+// A recovery is downtime, so it reads many partitions at a time, and the pages of each. Each partition keeps the names of its objects in memory.
+const partitionsAtOnce, pagesAtOnce = 64, 16
+
+// TopicsSince returns the topics that have objects or a mark, sorted by their ids. `known` returns the pointers of older metadata, and is
+// called by several goroutines.
 func (c Cluster) TopicsSince(ctx context.Context, known func(metadata.Edition, int32) tier.Pointer) (topics []Topic, err error) {
 	idle, err := c.idle(ctx)
 	if err != nil {
@@ -49,18 +54,29 @@ func (c Cluster) TopicsSince(ctx context.Context, known func(metadata.Edition, i
 	if err != nil {
 		return nil, err
 	}
+	var editions []*edition
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(folders, marks)))) {
-		e, ok := metadata.ParseEdition(name)
-		if !ok {
-			continue
+		if e, ok := metadata.ParseEdition(name); ok {
+			t := Topic{ID: e.Topic, History: e.History, Deleted: has(marks, name), Partitions: make(map[int32]Partition)}
+			editions = append(editions, &edition{Edition: e, topic: t, hasFolder: has(folders, name)})
 		}
-		t := Topic{ID: e.Topic, History: e.History, Deleted: has(marks, name), Partitions: make(map[int32]Partition)}
-		if has(folders, name) {
-			if err := c.readTopic(ctx, &t, known, idle); err != nil {
-				return nil, err
-			}
-		}
-		topics = append(topics, t)
+	}
+	if err := bucket.Each(ctx, len(editions), bucket.MaxRequests, func(ctx context.Context, i int) error { return c.listEdition(ctx, editions[i]) }); err != nil {
+		return nil, err
+	}
+	var all []*partitionFolder
+	for _, e := range editions {
+		all = append(all, e.partitions...)
+	}
+	if err := bucket.Each(ctx, len(all), partitionsAtOnce, func(ctx context.Context, i int) (err error) {
+		f := all[i]
+		f.found, err = c.partition(ctx, f.Folder, known(f.edition, f.number))
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	for _, e := range editions {
+		topics = append(topics, e.result(idle))
 	}
 	return topics, nil
 }
@@ -85,46 +101,64 @@ func has(sorted []string, name string) bool {
 	return found
 }
 
-func (c Cluster) readTopic(ctx context.Context, t *Topic, known func(metadata.Edition, int32) tier.Pointer, idle map[tier.Folder]Idle) error {
-	e := metadata.Edition{Topic: t.ID, History: t.History}
+// edition is a Topic that is being read.
+type edition struct {
+	metadata.Edition
+	topic      Topic
+	hasFolder  bool
+	mark       mark
+	partitions []*partitionFolder
+}
+
+type partitionFolder struct {
+	tier.Folder
+	edition metadata.Edition
+	number  int32
+	found   *Partition // nil if it has only garbage
+}
+
+// listEdition reads the mark of an edition, and the numbers of its partitions.
+func (c Cluster) listEdition(ctx context.Context, e *edition) error {
+	if !e.hasFolder {
+		return nil
+	}
 	id := e.String()
-	var m mark
-	if t.Deleted {
-		if err := tier.ReadJSON(ctx, c.Bucket, c.markKey(id), &m); broken(err) {
-			t.Deleted, t.Damaged = false, []error{err}
+	if e.topic.Deleted {
+		if err := tier.ReadJSON(ctx, c.Bucket, c.markKey(id), &e.mark); broken(err) {
+			e.topic.Deleted, e.topic.Damaged = false, []error{err}
 		} else if err != nil {
 			return err
 		}
 	}
 	names, err := c.Bucket.Folders(ctx, tier.TopicFolder(c.ID, id))
-	if err != nil {
-		return err
-	}
 	for _, name := range slices.Sorted(slices.Values(names)) {
-		n, err := strconv.Atoi(name)
-		if err != nil || n < 0 || n >= metadata.MaxPartitionsPerTopic {
+		if n, err := strconv.Atoi(name); err == nil && n >= 0 && n < metadata.MaxPartitionsPerTopic {
+			e.partitions = append(e.partitions, &partitionFolder{Folder: tier.FolderOf(c.ID, id, int32(n)), edition: e.Edition, number: int32(n)})
+		}
+	}
+	return err
+}
+
+func (e *edition) result(idle map[tier.Folder]Idle) Topic {
+	t := e.topic
+	for _, f := range e.partitions {
+		p, note := f.found, idle[f.Folder]
+		if p == nil {
 			continue
 		}
-		f := tier.FolderOf(c.ID, id, int32(n))
-		p, err := c.partition(ctx, f, known(e, int32(n)))
-		if err != nil {
-			return err
-		} else if p == nil {
-			continue
-		}
-		if p.History = t.History; p.Pointer.End >= idle[f].End {
-			p.Complete = max(p.Complete, idle[f].Time)
+		if p.History = t.History; p.Pointer.End >= note.End {
+			p.Complete = max(p.Complete, note.Time)
 		}
 		if len(p.damaged) > 0 {
 			p.Complete = 0
 		}
-		t.Deleted = t.Deleted && p.Pointer.Stamp.Generation <= m.Generation
-		t.Name, t.Damaged, t.Partitions[int32(n)] = cmp.Or(t.Name, p.topic), append(t.Damaged, p.damaged...), *p
+		t.Deleted = t.Deleted && p.Pointer.Stamp.Generation <= e.mark.Generation
+		t.Name, t.Damaged, t.Partitions[f.number] = cmp.Or(t.Name, p.topic), append(t.Damaged, p.damaged...), *p
 	}
-	if t.Deleted { // what is left can be incomplete
+	if t.Deleted && e.hasFolder { // what is left can be incomplete
 		t.Damaged, t.Partitions = nil, nil
 	}
-	return nil
+	return t
 }
 
 // partition returns nil if the folder has only garbage. Damage counts when it is seen twice, because a living owner replaces objects.
@@ -155,7 +189,7 @@ func (c Cluster) readPartition(ctx context.Context, f tier.Folder, known tier.Po
 	sizes := make(map[string]int64)
 	if err := c.Bucket.List(ctx, string(f), func(o bucket.Object) error {
 		if _, _, ok := f.Parse(o.Key); ok {
-			sizes[o.Key] = o.Size
+			sizes[strings.Clone(o.Key[len(f):])] = o.Size
 		}
 		return nil
 	}); err != nil || len(sizes) == 0 {
@@ -172,19 +206,32 @@ func (c Cluster) readPartition(ctx context.Context, f tier.Folder, known tier.Po
 	}
 	p := &Partition{Pointer: known.Adopt(m), Producer: m.Producer, Complete: m.Complete, topic: m.Topic}
 	p.Pointer.Fork = 0 // the logs need not have followed the known pointer
-	err = f.Walk(ctx, c.Bucket, m, func(e tier.Entry) {
+	damaged := make([][]error, len(m.Entries))
+	err = bucket.Each(ctx, len(m.Entries), pagesAtOnce, func(ctx context.Context, i int) (err error) {
+		damaged[i], err = c.checkEntry(ctx, f, m.Entries[i], sizes)
+		return err
+	})
+	p.damaged = slices.Concat(damaged...)
+	return p, err
+}
+
+// checkEntry compares an entry, or those of its page, with the sizes of the objects in the bucket.
+func (c Cluster) checkEntry(ctx context.Context, f tier.Folder, e tier.Entry, sizes map[string]int64) (damaged []error, err error) {
+	entries := []tier.Entry{e}
+	if e.IsPage() {
+		if entries, err = f.Page(ctx, c.Bucket, e); broken(err) {
+			return []error{err}, nil
+		}
+	}
+	for _, e := range entries {
 		for i, key := range e.Keys(f) {
-			switch size, exists := sizes[key]; {
-			case e.IsPage():
+			switch size, exists := sizes[key[len(f):]]; {
 			case !exists:
-				p.damaged = append(p.damaged, fmt.Errorf("%s: %w", key, bucket.ErrNotFound))
+				damaged = append(damaged, fmt.Errorf("%s: %w", key, bucket.ErrNotFound))
 			case i == 0 && size != e.Bytes:
-				p.damaged = append(p.damaged, fmt.Errorf("%s: %w: it has %d bytes instead of %d", key, bucket.ErrDamaged, size, e.Bytes))
+				damaged = append(damaged, fmt.Errorf("%s: %w: it has %d bytes instead of %d", key, bucket.ErrDamaged, size, e.Bytes))
 			}
 		}
-	})
-	if broken(err) {
-		p.damaged, err = append(p.damaged, err), nil
 	}
-	return p, err
+	return damaged, err
 }
