@@ -42,6 +42,7 @@ func (c *Config) newBucket(pool *bucket.Pool, unused func() bool) bucket.Store {
 	o := s3.Options{
 		Pool: pool, Bucket: at.Bucket, Prefix: at.Prefix, Endpoint: config.TierEndpoint.Of(v), Region: config.TierRegion.Of(v), InstanceRole: config.TierInstanceRole.Of(v),
 		AccessKeyID: string(config.TierAccessKeyID.Of(v)), SecretAccessKey: string(config.TierSecretAccessKey.Of(v)),
+		Encryption: config.TierEncryption.Of(v), KMSKeyID: config.TierKMSKeyID.Of(v),
 	}
 	if inPath, set := config.TierPathStyle.Lookup(v); set {
 		o.PathStyle = &inPath

@@ -1,6 +1,11 @@
 package config
 
-import "blumfeld/internal/bucket"
+import (
+	"strings"
+	"unicode"
+
+	"blumfeld/internal/bucket"
+)
 
 // The keys that lead to the bucket of blumfeld.tier.
 var (
@@ -16,6 +21,10 @@ var (
 		"The secret of blumfeld.tier.access.key.id.")
 	TierInstanceRole = unlistedKey[bool]("blumfeld.tier.instance.role", "false", Rule{},
 		"Whether the broker may ask the metadata service of its EC2 instance for credentials.")
+	TierEncryption = unlistedKey[string]("blumfeld.tier.encryption", null, oneOf("AES256", "aws:kms", "aws:kms:dsse"),
+		"The server-side encryption that each upload asks for. Without it, that is aws:kms if blumfeld.tier.kms.key.id is set, and otherwise the bucket's default applies.")
+	TierKMSKeyID = unlistedKey[string]("blumfeld.tier.kms.key.id", null, Rule{},
+		"The KMS key for uploads: its ARN, id or alias. A bucket's policy that names a key needs the ARN.")
 )
 
 // checkBucket never repeats a value, because the user may have put credentials into it.
@@ -32,6 +41,11 @@ func (v Values) checkBucket() error {
 	}
 	if (TierAccessKeyID.Of(v) == "") != (TierSecretAccessKey.Of(v) == "") {
 		return errorf("set both %s and %s, or none", TierAccessKeyID.Name(), TierSecretAccessKey.Name())
+	}
+	if key := TierKMSKeyID.Of(v); strings.ContainsFunc(key, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return errorf("%s contains a line break or another invisible character", TierKMSKeyID.Name())
+	} else if key != "" && TierEncryption.Of(v) == "AES256" {
+		return errorf("%s=AES256 uses no KMS key: remove it, or %s", TierEncryption.Name(), TierKMSKeyID.Name())
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ type Pool struct {
 	throttle throttle
 	lanes    [jobs]lane
 	running  int
-	reached  bool // the store has served a request
+	reached  bool // the store has answered a request
 
 	telling sync.Mutex
 	tell    func(error) // nil in a broker
@@ -94,7 +94,7 @@ func (p *Pool) do(ctx context.Context, kind Kind, attempt func(*place) error) er
 			return err
 		}
 		fault, _ := errors.AsType[*Transient](err)
-		patient := p.note(kind, cuts, err, fault)
+		patient := p.note(kind, cuts, fault)
 		if at.leave(); fault == nil {
 			return err
 		}
@@ -114,13 +114,13 @@ func (p *Pool) holdOf(kind Kind) (_ hold, cuts int) {
 }
 
 // note learns from the result of an attempt, and reports whether a command should outlast its fault.
-func (p *Pool) note(kind Kind, cuts int, err error, fault *Transient) (patient bool) {
+func (p *Pool) note(kind Kind, cuts int, fault *Transient) (patient bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	throttled := fault != nil && (fault.Throttled || fault.RetryAfter > 0)
+	throttled := fault != nil && fault.Throttled
 	if throttled {
 		p.throttle.throttled(kind, cuts, fault, time.Now())
-	} else if err == nil || errors.Is(err, ErrNotFound) {
+	} else if fault == nil {
 		p.reached = true
 		p.throttle.served(kind, time.Now())
 		p.admit()

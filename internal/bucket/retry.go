@@ -11,7 +11,7 @@ import (
 type Transient struct {
 	Err        error
 	Throttled  bool          // the store wants fewer requests
-	RetryAfter time.Duration // the store wants none for so long
+	RetryAfter time.Duration // with Throttled: it wants none for so long
 	Resolved   bool          // the cause is gone, such as a dead connection, so the next attempt needs no pause
 }
 

@@ -40,7 +40,7 @@ func newThrottle() throttle {
 	return t
 }
 
-// served notes an answer that neither throttles nor fails.
+// served notes an answer that needs no retry.
 func (t *throttle) served(kind Kind, now time.Time) {
 	t.holds[kind].again = false
 	t.holds[kind].pauses.Reset()

@@ -22,15 +22,17 @@ import (
 	"blumfeld/internal/bucket"
 )
 
-// S3 serves a store as one bucket, in path style. It checks no signature.
+// S3 serves a store as one bucket, in path style. It checks no signature. The hooks of a [Mem] give it faults.
 type S3 struct {
 	Bucket string
 	Store  bucket.Store
+	Policy Policy
 	// Trusting spares a benchmark's machine the check of Content-MD5.
 	Trusting bool
 
-	delay   atomic.Int64
-	buffers sync.Pool
+	delay       atomic.Int64
+	buffers     sync.Pool
+	connections connections
 }
 
 // SetDelay makes each later request wait.
@@ -44,6 +46,11 @@ func Refuse(w http.ResponseWriter, status int, code, message string) {
 }
 
 func (s *S3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if !s.connections.passes(r) {
+		io.Copy(io.Discard, r.Body) // only then does the server notice that the client gives up
+		<-r.Context().Done()
+		panic(http.ErrAbortHandler)
+	}
 	if !backoff.Sleep(r.Context(), time.Duration(s.delay.Load())) {
 		panic(http.ErrAbortHandler)
 	}
@@ -70,6 +77,8 @@ func (s *S3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		err = s.Store.Delete(r.Context(), key)
 	case !s.Trusting && r.Header.Get("Content-MD5") != digest(body):
 		Refuse(w, http.StatusBadRequest, "BadDigest", "")
+	case r.Method == http.MethodPut && !s.Policy.allowsPut(r.Header):
+		err = ErrDenied
 	case r.Method == http.MethodPut:
 		w.Header().Set("ETag", `"0"`)
 		err = s.Store.Put(r.Context(), key, bytes.NewReader(body), r.ContentLength)
@@ -81,15 +90,12 @@ func (s *S3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			Refuse(w, http.StatusBadRequest, "MalformedXML", "")
 		} else if err = s.Store.Delete(r.Context(), batch.Keys...); err == nil {
 			io.WriteString(w, "<DeleteResult/>")
+		} else if errors.Is(err, ErrDenied) { // S3 checks the right for each key, and answers with the status 200
+			_, err = io.WriteString(w, "<DeleteResult><Error><Code>AccessDenied</Code><Message>Access Denied</Message></Error></DeleteResult>")
 		}
 	}
-	switch {
-	case errors.Is(err, bucket.ErrNotFound):
-		Refuse(w, http.StatusNotFound, "NoSuchKey", "")
-	case errors.Is(err, bucket.ErrDamaged):
-		Refuse(w, http.StatusRequestedRangeNotSatisfiable, "InvalidRange", "")
-	case err != nil:
-		Refuse(w, http.StatusInternalServerError, "InternalError", err.Error())
+	if err != nil {
+		s.answerError(w, err)
 	}
 }
 
@@ -124,6 +130,9 @@ const pageKeys = 1000
 func (s *S3) list(w http.ResponseWriter, r *http.Request) error {
 	query := r.URL.Query()
 	prefix, after, flat := query.Get("prefix"), query.Get("continuation-token"), !query.Has("delimiter")
+	if !strings.HasPrefix(prefix, s.Policy.ListPrefix) {
+		return ErrDenied
+	}
 	var all []bucket.Object
 	if err := s.Store.List(r.Context(), prefix, func(o bucket.Object) error {
 		if name, _, deeper := strings.Cut(o.Key[len(prefix):], "/"); deeper && !flat {

@@ -68,6 +68,14 @@ func (s *Store) pages(ctx context.Context, folder string, query url.Values, visi
 	}
 }
 
+func (s *Store) isListed(ctx context.Context, key string) (listed bool, err error) {
+	err = s.pages(ctx, key, url.Values{}, func(p page) error {
+		listed = listed || slices.ContainsFunc(p.Contents, func(o bucket.Object) bool { return o.Key == s.o.Prefix+key })
+		return nil
+	})
+	return listed, err
+}
+
 func (s *Store) List(ctx context.Context, folder string, visit func(bucket.Object) error) error {
 	return s.pages(ctx, folder, url.Values{}, func(p page) error {
 		for _, o := range p.Contents {

@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
 
 	"blumfeld/internal/bucket"
 )
@@ -23,27 +24,43 @@ const notS3 = "check that blumfeld.tier.endpoint is the address for S3"
 type refusal struct {
 	Code, Message, Region string
 
+	kind       bucket.Kind
 	host       string
 	shownCode  string
 	status     int
 	retryAfter time.Duration
 }
 
-func readRefusal(answer *http.Response, ofObject bool) error {
+func readRefusal(answer *http.Response, to request) error {
 	r := &refusal{status: answer.StatusCode}
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, 64<<10))
 	xml.Unmarshal(text, r) // a proxy sends no XML; then the status must do
 	switch {
-	case !ofObject:
+	case to.query != nil:
+	case to.mayBeHidden && r.is("AccessDenied"):
+		return lasting{errHidden}
 	case r.status == http.StatusNotFound && r.Code == "NoSuchKey": // any other 404 says nothing about the object
 		return lasting{bucket.ErrNotFound}
 	case r.status == http.StatusRequestedRangeNotSatisfiable:
 		return lasting{fmt.Errorf("%w: it is too short", bucket.ErrDamaged)}
 	}
 	r.Region = cmp.Or(answer.Header.Get("X-Amz-Bucket-Region"), r.Region)
-	seconds, _ := strconv.ParseUint(answer.Header.Get("Retry-After"), 10, 16)
-	r.retryAfter = time.Duration(seconds) * time.Second
+	r.retryAfter = retryAfter(answer.Header)
 	return r
+}
+
+// retryAfter reads seconds or a date. A date counts from that of the answer, because the clocks can differ.
+func retryAfter(h http.Header) time.Duration {
+	until, err := http.ParseTime(h.Get("Retry-After"))
+	if err != nil {
+		seconds, _ := strconv.ParseUint(h.Get("Retry-After"), 10, 16) // the largest value if it is too large
+		return time.Duration(seconds) * time.Second
+	}
+	now, err := http.ParseTime(h.Get("Date"))
+	if err != nil {
+		now = time.Now()
+	}
+	return max(until.Sub(now), 0)
 }
 
 func (r *refusal) is(codes ...string) bool { return slices.Contains(codes, r.Code) }
@@ -57,7 +74,8 @@ func (r *refusal) unauthorized() bool {
 }
 
 func (r *refusal) throttles() bool {
-	return r.status == http.StatusServiceUnavailable || r.status == http.StatusTooManyRequests || r.is("SlowDown")
+	_, common := retry.DefaultThrottleErrorCodes[strings.TrimPrefix(r.Code, "KMS.")] // S3 passes on the limits of KMS with the status 400
+	return common || r.status == http.StatusServiceUnavailable || r.status == http.StatusTooManyRequests || r.retryAfter > 0 && r.passes()
 }
 
 func (r *refusal) unsupported() bool {
@@ -84,13 +102,32 @@ func (r *refusal) Error() string {
 	case r.is("RequestTimeTooSkewed"):
 		text = "the clocks of the broker and the store differ too much"
 	case r.is("AccessDenied"):
-		text += "; the broker needs s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject"
+		text += "; the broker needs " + rightsFor(r.kind)
+	case r.is("InvalidObjectState"):
+		text = "the object is archived: restore it, and let no lifecycle rule or Intelligent-Tiering move objects to a class that needs a restore"
+	case strings.HasPrefix(r.Code, "KMS.") && !r.throttles():
+		text += "; the KMS key of the object, the bucket or blumfeld.tier.kms.key.id must be enabled, and in the bucket's region"
+	case r.status == http.StatusProxyAuthRequired:
+		text = "give HTTP_PROXY or HTTPS_PROXY a user and a password, or add the store to NO_PROXY"
 	case r.status/100 == 3:
 		text = "the broker follows no redirect; correct blumfeld.tier.endpoint or blumfeld.tier.region"
 	case r.Code == "" && r.status < 500 && !r.throttles():
 		text = notS3
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%s answers %d %s: %s", r.host, r.status, cmp.Or(r.shownCode, http.StatusText(r.status)), text), ": ")
+}
+
+// rightsFor also names the conditions that policies often add, because S3 does not say which one has failed.
+func rightsFor(kind bucket.Kind) string {
+	switch kind {
+	case bucket.KindGet:
+		return "s3:GetObject, and kms:Decrypt if the object has a KMS key"
+	case bucket.KindPut:
+		return "s3:PutObject, and kms:GenerateDataKey with a KMS key; if a policy demands encryption, set blumfeld.tier.encryption or blumfeld.tier.kms.key.id"
+	case bucket.KindList:
+		return "s3:ListBucket; a condition on s3:prefix must allow everything below the prefix of --tier"
+	}
+	return "s3:DeleteObject"
 }
 
 // clean makes one short line without credentials from the text of a server.

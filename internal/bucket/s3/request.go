@@ -33,6 +33,8 @@ type request struct {
 	size   int64
 	md5    string
 	read   func(*http.Response) error // gets each successful answer
+
+	mayBeHidden bool // AccessDenied becomes errHidden
 }
 
 func (r request) kind() bucket.Kind {
@@ -56,7 +58,7 @@ func (l lasting) Unwrap() error { return l.error }
 func (s *Store) do(ctx context.Context, r request) (err error) {
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("%s s3://%s/%s%s: %w", r.method, s.o.Bucket, s.o.Prefix, r.key, cmp.Or(ctx.Err(), err))
+			err = s.named(r, cmp.Or(ctx.Err(), err))
 		}
 	}()
 	if r.body != nil {
@@ -77,6 +79,10 @@ func (s *Store) do(ctx context.Context, r request) (err error) {
 	})
 }
 
+func (s *Store) named(r request, err error) error {
+	return fmt.Errorf("%s s3://%s/%s%s: %w", r.method, s.o.Bucket, s.o.Prefix, r.key, err)
+}
+
 // classify marks the error of an attempt if the next one may succeed, and removes its cause if it can.
 func (s *Store) classify(in *session, region string, err error) error {
 	refused, _ := errors.AsType[*refusal](err)
@@ -85,13 +91,13 @@ func (s *Store) classify(in *session, region string, err error) error {
 	case refused != nil && refused.movesFrom(region):
 		s.region.Store(&refused.Region)
 		return &bucket.Transient{Err: err, Resolved: true}
+	case refused != nil && refused.throttles():
+		return &bucket.Transient{Err: err, Throttled: true, RetryAfter: refused.retryAfter}
 	case refused != nil && refused.unauthorized(), errors.Is(err, errNoCredentials), errors.As(err, new(*tls.CertificateVerificationError)):
 		if !s.forget(in) {
 			return err
 		}
 		return &bucket.Transient{Err: err, Resolved: true}
-	case refused != nil && refused.throttles():
-		return &bucket.Transient{Err: err, Throttled: true, RetryAfter: refused.retryAfter}
 	case refused != nil && !refused.passes(), errors.As(err, new(lasting)):
 		return err
 	case silent != nil && silent.reused: // a NAT or a load balancer that has forgotten this connection has forgotten the idle ones too
@@ -108,7 +114,9 @@ type silence struct {
 	reused   bool // the connection has served before, and no byte of this answer has arrived
 }
 
-func (s *silence) Error() string { return fmt.Sprintf("%s has not answered for %v", s.host, s.patience) }
+func (s *silence) Error() string {
+	return fmt.Sprintf("%s has not answered for %v", s.host, s.patience)
+}
 
 func (s *Store) attempt(ctx context.Context, in *session, region string, r request) error {
 	ctx, stop := context.WithTimeoutCause(ctx, deadline, errors.New("the store is too slow"))
@@ -141,6 +149,9 @@ func (s *Store) attempt(ctx context.Context, in *session, region string, r reque
 	if r.body != nil {
 		req.Header.Set("Content-MD5", r.md5)
 	}
+	if r.method == http.MethodPut { // S3 refuses these headers in a read
+		s.o.addEncryption(req.Header)
+	}
 	if r.size > 0 {
 		req.Body = watched{io.NewSectionReader(r.body, 0, r.size), watch, patience}
 	}
@@ -159,18 +170,27 @@ func (s *Store) attempt(ctx context.Context, in *session, region string, r reque
 	answer.Body = watched{answer.Body, watch, patience}
 	switch {
 	case answer.StatusCode/100 != 2:
-		err = readRefusal(answer, r.query == nil)
+		err = readRefusal(answer, r)
 	case downloads && strings.HasPrefix(answer.Header.Get("Content-Type"), "text/html"): // or each object would seem to exist, and to be damaged
 		err = lasting{fmt.Errorf("%s answers with a web page: %s", u.Host, notS3)}
 	case r.read != nil:
 		err = r.read(answer)
 	}
 	if refused, ok := errors.AsType[*refusal](err); ok {
-		refused.host, refused.shownCode, refused.Message = u.Host, clean(refused.Code, keys), clean(refused.Message, keys)
+		refused.kind, refused.host, refused.shownCode, refused.Message = r.kind(), u.Host, clean(refused.Code, keys), clean(refused.Message, keys)
 	} else if err == nil {
 		io.CopyN(io.Discard, answer.Body, 4096) // a connection is kept only after the end of its answer
 	}
 	return err
+}
+
+func (o Options) addEncryption(h http.Header) {
+	if o.KMSKeyID != "" {
+		h.Set("X-Amz-Server-Side-Encryption", cmp.Or(o.Encryption, "aws:kms"))
+		h.Set("X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id", o.KMSKeyID)
+	} else if o.Encryption != "" {
+		h.Set("X-Amz-Server-Side-Encryption", o.Encryption)
+	}
 }
 
 // watched postpones a timer with each read.

@@ -27,7 +27,8 @@ type Options struct {
 	Endpoint, Region             string
 	PathStyle                    *bool
 	AccessKeyID, SecretAccessKey string
-	InstanceRole                 bool // allows requests to the metadata service of EC2
+	InstanceRole                 bool   // allows requests to the metadata service of EC2
+	Encryption, KMSKeyID         string // of uploads; without them the bucket's default applies
 
 	Pool *bucket.Pool // nil: one of its own
 
@@ -92,8 +93,26 @@ func (s *Store) digest(ctx context.Context, body io.ReaderAt, size int64) (strin
 	return base64.StdEncoding.EncodeToString(sum.Sum(nil)), ctx.Err()
 }
 
+// download is `do` for an object that can be missing. S3 denies the read of such an object unless the caller may list the whole bucket, and a
+// shared bucket allows only a prefix. Then a list has to tell the two apart.
+func (s *Store) download(ctx context.Context, r request) error {
+	r.mayBeHidden = true
+	if err := s.do(ctx, r); !errors.Is(err, errHidden) {
+		return err
+	}
+	if exists, err := s.isListed(ctx, r.key); err != nil {
+		return err
+	} else if !exists {
+		return s.named(r, bucket.ErrNotFound)
+	}
+	r.mayBeHidden = false // it can be newer than the first read
+	return s.do(ctx, r)
+}
+
+var errHidden = errors.New("the object is missing or denied")
+
 func (s *Store) Get(ctx context.Context, key string, limit int64) (data []byte, err error) {
-	err = s.do(ctx, request{method: http.MethodGet, key: key, read: func(r *http.Response) error {
+	err = s.download(ctx, request{method: http.MethodGet, key: key, read: func(r *http.Response) error {
 		if r.ContentLength <= limit {
 			buf := bytes.NewBuffer(make([]byte, 0, r.ContentLength+bytes.MinRead))
 			n, err := buf.ReadFrom(io.LimitReader(r.Body, max(limit, limit+1)))
@@ -114,7 +133,7 @@ func (s *Store) ReadAt(ctx context.Context, key string, p []byte, at int64) erro
 		return nil
 	}
 	end := at + int64(len(p))
-	return s.do(ctx, request{method: http.MethodGet, key: key, span: fmt.Sprintf("bytes=%d-%d", at, end-1), read: func(r *http.Response) error {
+	return s.download(ctx, request{method: http.MethodGet, key: key, span: fmt.Sprintf("bytes=%d-%d", at, end-1), read: func(r *http.Response) error {
 		// With the status 200, some stores send the range and others the whole object.
 		first, last := int64(0), r.ContentLength-1
 		if span := r.Header.Get("Content-Range"); span != "" || r.StatusCode != http.StatusOK {

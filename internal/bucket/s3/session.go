@@ -29,6 +29,8 @@ const (
 	reloadPause = 10 * time.Second
 	// keptConnections spares parallel downloads their handshakes.
 	keptConnections = bucket.MaxRequests
+	// keptFor is below the minute after which many load balancers forget a connection.
+	keptFor = 30 * time.Second
 )
 
 // session is what the options and AWS's variables and files have said at one time.
@@ -88,7 +90,7 @@ func (o Options) newSession(ctx context.Context) (*session, error) {
 	}
 	t := in.transport
 	t.MaxIdleConns, t.MaxIdleConnsPerHost, t.MaxResponseHeaderBytes = keptConnections, keptConnections, 64<<10
-	t.DisableKeepAlives, t.DisableCompression = false, true
+	t.DisableKeepAlives, t.DisableCompression, t.IdleConnTimeout = false, true, keptFor
 	// HTTP/2 would put all transfers on one connection, and each retry on the same dead one.
 	t.Protocols, t.TLSNextProto, t.TLSClientConfig.NextProtos = new(http.Protocols), nil, nil
 	t.Protocols.SetHTTP1(true)
