@@ -3,7 +3,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"strconv"
@@ -13,6 +12,7 @@ import (
 	"blumfeld/broker"
 	"blumfeld/broker/config"
 	"blumfeld/broker/join"
+	"blumfeld/internal/textfile"
 )
 
 // joinFlags are the flags by which a node finds a joined cluster.
@@ -81,10 +81,7 @@ func readToken(flag, path string, parse func([]byte) (join.Token, error)) (t joi
 		return t, fmt.Errorf("%s: %w", flag, err)
 	}
 	defer file.Close()
-	text, err := io.ReadAll(io.LimitReader(file, maxFile+1))
-	if err == nil && len(text) > maxFile {
-		err = errors.New("the file is too large")
-	}
+	text, err := textfile.ReadAll(file, maxFile)
 	if err == nil {
 		t, err = parse(text)
 	}

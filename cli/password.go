@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"strings"
+
+	"blumfeld/internal/textfile"
 )
 
 // maxPassword is the limit for the size of a file with a password, in bytes.
@@ -37,16 +39,14 @@ func readPassword(file string, private bool) (string, error) {
 		return "", err
 	case !info.Mode().IsRegular(): // the broker reads the file again at each login, and this is impossible with a pipe
 		return "", fmt.Errorf("%s is not a regular file", file)
-	case info.Size() > maxPassword:
-		return "", fmt.Errorf("%s has more than %d bytes", file, maxPassword)
 	case private && info.Mode().Perm()&0o007 != 0:
 		return "", fmt.Errorf("every user of this machine has access to %s; change this with: chmod 600 %[1]s", file)
 	}
-	data, err := os.ReadFile(file)
+	text, err := textfile.ReadFile(file, maxPassword)
 	if err != nil {
 		return "", err
 	}
-	password := strings.TrimRight(string(data), "\r\n")
+	password := strings.TrimRight(text, "\n")
 	switch {
 	case password == "":
 		err = errors.New(file + " is empty")

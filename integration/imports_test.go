@@ -19,14 +19,14 @@ import (
 // import both.
 var allowed = map[string][]string{
 	"":                         {"cli"},
-	"cli":                      {"cli/internal/mirrors", "cli/internal/checkup", "broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/internal/clientfile", "cli/internal/faults", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/units", "internal/version", "logstore/vfs", "security/jaas"}, // cli opens the store for the broker. A temporary broker never syncs its files
-	"cli/container":            {"broker/config", "broker/kafkadir", "security/certs", "security/jaas", "security/sasl"},                                                                                                                                                                                                                                                                                                                                                                                         // kafkadir reads the node id of existing data
+	"cli":                      {"cli/internal/mirrors", "cli/internal/checkup", "broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/internal/clientfile", "cli/internal/faults", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/units", "internal/version", "logstore/vfs", "security/jaas", "internal/textfile", "internal/escape"}, // cli opens the store for the broker. A temporary broker never syncs its files
+	"cli/container":            {"broker/config", "broker/kafkadir", "security/certs", "security/jaas", "security/sasl", "internal/textfile"},                                                                                                                                                                                                                                                                                                                                                                                                            // kafkadir reads the node id of existing data
 	"broker":                   {"broker/internal/mirrors/access", "broker/internal/mirrors/schemas", "broker/internal/mirrors", "broker/internal/mirrors/groups", "internal/mirror", "internal/mirror/copier", "internal/mirror/source", "broker/internal/steward", "internal/bucket", "internal/bucket/folder", "internal/bucket/s3", "internal/tier/keeper", "internal/tier/reader", "broker/internal/reset", "internal/fault", "broker/internal/faults", "broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/mend", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota"},
 	"compat/security":          {"compat/broker", "compat/kafka", "compat/report", "integration/process"},
-	"cli/secure":               {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "internal/atomicfile", "logstore/vfs", "security/certs", "security/jaas", "security/sasl"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
+	"cli/secure":               {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "internal/atomicfile", "logstore/vfs", "security/certs", "security/jaas", "security/sasl", "internal/textfile"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
 	"cli/access":               {"admin", "cli/call", "cli/internal/clientfile", "cli/terminal", "internal/units", "security/acl"},
 	"security/token":           {},
-	"security/oauth":           {"security/certs"},
+	"security/oauth":           {"security/certs", "internal/textfile"},
 	"security/quota":           {},
 	"security/login":           {"security/jaas", "security/oauth", "security/sasl"},
 	"broker/cluster":           {"broker/api", "broker/balance", "broker/cluster/member", "broker/cluster/seats", "broker/config", "broker/door", "broker/join", "broker/logdirs", "broker/network", "broker/peer", "broker/replica", "broker/server", "broker/settings", "broker/web", "controller", "controller/liveness", "controller/metadata", "controller/store", "internal/sickness", "internal/wire", "logstore", "security/acl", "security/certs"}, // cluster owns the controller listener, so it uses server
@@ -41,7 +41,7 @@ var allowed = map[string][]string{
 	"broker/server":            {"broker/internal/evidence", "broker/api", "broker/config", "broker/door", "broker/network", "broker/replica", "broker/trace", "broker/web", "controller/metadata", "protocol", "security/acl", "security/quota", "security/sasl"},
 	"broker/settings":          {"internal/tier/keeper", "broker/api", "broker/config", "broker/fetcher", "broker/inventory", "broker/replica", "broker/share/deadletter", "broker/share/leader", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "logstore", "logstore/vfs", "protocol/batch"}, // settings returns the options of other packages; api has the rules of dynamic configurations
 	"broker/share/service":     {"broker/api", "broker/config", "broker/peer", "broker/replica", "broker/settings", "broker/share", "broker/share/coordinator", "broker/share/deadletter", "broker/share/leader", "broker/share/router", "controller", "controller/group", "controller/metadata", "protocol/batch"},
-	"broker/trace":             {"broker/api", "broker/config", "protocol", "protocol/batch"}, // config says which values are secret
+	"broker/trace":             {"broker/api", "broker/config", "protocol", "protocol/batch", "internal/escape"}, // config says which values are secret
 	"integration/rawclient":    {"broker/network", "protocol/batch"},
 	"internal/bucket":          {},
 	"internal/sorts":           {},
@@ -66,7 +66,7 @@ var allowed = map[string][]string{
 	"broker/offsetlog":         {"broker/replica", "controller/group", "controller/metadata", "logstore", "protocol/batch"},                        // offsetlog stores the committed offsets of groups in partitions
 	"broker/markers":           {"broker/peer", "broker/replica", "controller/group", "controller/metadata", "controller/store", "controller/txn"}, // markers writes the end of a transaction to partitions and groups
 	"broker/config":            {"internal/bucket", "internal/spelling", "internal/textfile", "security/acl", "security/certs", "security/jaas", "security/login", "security/oauth", "security/quota", "security/sasl", "security/token"},
-	"broker/config/provider":   {"broker/config"}, // apart from config, which reads no files: only cli may resolve placeholders
+	"broker/config/provider":   {"broker/config", "internal/textfile"}, // apart from config, which reads no files: only cli may resolve placeholders
 	"broker/network":           {},
 	"broker/fetcher":           {"broker/config", "broker/peer", "broker/replica", "broker/throttle", "controller/metadata"},                                                                                                                                                                                                                                                                                                                     // fetcher copies records from leaders to followers: the package replica has the followers, metadata names the leaders, and peer has the connections; config declares the property that throttles a follower
 	"broker/search":            {"broker/internal/committed", "broker/internal/readable", "broker/replica", "logstore", "protocol/batch", "schema", "schema/codec"},                                                                                                                                                                                                                                                                              // search reads the batches of partitions like a consumer
@@ -117,7 +117,7 @@ var allowed = map[string][]string{
 	"broker/console/schema":    {"schema", "schema/registry"},
 
 	"broker/console/internals": {"broker/share", "broker/share/state"}, // state has the format of __share_group_state
-	"admin/jsonl":              {},                                     // the commands and the console write records in one form
+	"admin/jsonl":              {"internal/escape"},                    // the commands and the console write records in one form
 
 	// admin owns what the console and the commands ask of a cluster. It is a Kafka client, so it knows no part of the broker.
 	"admin": {"admin/placement", "internal/listoffsets", "internal/units", "protocol", "security/acl"},
@@ -128,7 +128,8 @@ var allowed = map[string][]string{
 	"cli/call":          {"admin", "broker/config", "broker/config/provider", "broker/peer", "cli/internal/clientfile", "cli/terminal", "internal/clientconfig", "internal/mirror/source", "internal/verdict", "internal/verdict/survey", "security/certs", "security/jaas", "security/login"}, // peer logs in on a connection that then speaks HTTP
 	"cli/schemas":       {"admin", "broker/config", "cli/call", "cli/terminal", "internal/textfile", "schema", "schema/codec", "schema/registry"},                                                                                                                                              // registry has the error codes and the names of subjects
 	"internal/textfile": {},
-	"cli/terminal":      {},
+	"internal/escape":   {},
+	"cli/terminal":      {"internal/textfile", "internal/escape"},
 	"cli/group":         {"internal/verdict/survey", "internal/grouphistory", "admin", "cli/call", "cli/terminal"},
 	"cli/topic":         {"internal/private", "internal/verdict/survey", "admin", "broker/config", "cli/call", "cli/terminal", "internal/units", "internal/verdict"}, // config reads the format of --topic
 	"cli/records":       {"internal/private", "admin", "admin/jsonl", "cli/call", "cli/schemas", "cli/terminal", "internal/listoffsets"},
@@ -174,8 +175,8 @@ var allowed = map[string][]string{
 
 	// security has the rules and formats that brokers and commands share. Its packages know neither.
 	"security/acl":       {},
-	"security/certs":     {},
-	"security/jaas":      {},
+	"security/certs":     {"internal/textfile"},
+	"security/jaas":      {"internal/textfile"},
 	"security/sasl":      {},
 	"broker/door":        {"broker/api", "broker/config", "controller/metadata", "protocol", "security/acl", "security/certs", "security/oauth", "security/sasl", "security/token"},
 	"integration/secure": {},
@@ -281,7 +282,7 @@ var allowed = map[string][]string{
 	"integration/txncheck":   {},                                            // txncheck owns the rules for correct transactions
 	"integration/workload":   {"integration/proxy", "integration/txncheck"}, // workload owns the clients of the tests with faults, and records their history for txncheck
 
-	"cli/internal/clientfile": {"broker/config", "internal/atomicfile", "security/certs", "security/jaas", "security/sasl"},
+	"cli/internal/clientfile": {"broker/config", "internal/atomicfile", "security/certs", "security/jaas", "security/sasl", "internal/textfile", "internal/clientconfig", "internal/spelling"},
 
 	"internal/bucket/buckettest": {"internal/bucket"},
 	"compat/tier":                {},

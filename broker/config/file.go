@@ -28,7 +28,7 @@ type File struct {
 //
 // Deviation: Kafka reads every file as Latin-1, and takes invisible characters as a part of the key or value.
 func ReadFile(r io.Reader) (File, error) {
-	data, err := readText(r)
+	data, err := textfile.ReadAll(r, maxFile)
 	if err != nil {
 		return File{}, err
 	}
@@ -39,7 +39,7 @@ func ReadFile(r io.Reader) (File, error) {
 	var f File
 	for i, line := range lines {
 		var removed rune
-		if lines[i], removed = withoutInvisible(line); removed != 0 && !isComment(lines[i]) {
+		if lines[i], removed = textfile.TrimInvisible(line); removed != 0 && !isComment(lines[i]) {
 			key, _ := splitProperty(strings.TrimLeft(lines[i], blanks))
 			f.Warnings = append(f.Warnings, Warning{key, fmt.Sprintf("the broker ignores the invisible character %U in line %d; Kafka would not", removed, i+1)})
 		}
@@ -94,37 +94,3 @@ func whyIgnored(key string) string {
 	}
 	return ""
 }
-
-// withoutInvisible removes invisible characters around keys, values and the elements of lists. Those inside a word stay, because they can
-// belong to the name of a folder. It also returns one of the removed characters, or 0.
-func withoutInvisible(line string) (rest string, removed rune) {
-	if !strings.ContainsFunc(line, invisible) {
-		return line, 0
-	}
-	space := func(r rune) bool { return invisible(r) || strings.ContainsRune(blanks, r) }
-	drop := func(r rune) rune {
-		if invisible(r) {
-			removed = r
-			return -1
-		}
-		return r
-	}
-	var b strings.Builder
-	for {
-		end := strings.IndexAny(line, `=:,\`)
-		if end < 0 {
-			end = len(line)
-		}
-		inner := strings.TrimLeftFunc(line[:end], space)
-		word := strings.TrimRightFunc(inner, space)
-		b.WriteString(strings.Map(drop, line[:end-len(inner)]) + word + strings.Map(drop, inner[len(word):]))
-		if end == len(line) {
-			return b.String(), removed
-		}
-		b.WriteByte(line[end])
-		line = line[end+1:]
-	}
-}
-
-// invisible reports whether r has no width, or looks like a space although it is none for Java.
-func invisible(r rune) bool { return r > unicode.MaxASCII && unicode.In(r, unicode.Z, unicode.Cf) }

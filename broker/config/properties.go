@@ -19,6 +19,9 @@ type Properties map[string]string
 // certificate.
 const maxLine = 1 << 20
 
+// maxFile is the limit for the size of a properties file, in bytes.
+const maxFile = 8 * maxLine
+
 // ReadProperties reads a file in the format of java.util.Properties. kafka-server-start
 // reads the same format. Each line has a key and a value, separated by =, : or white
 // space. A line that begins with # or ! is a comment. If a line ends with \, the next line
@@ -26,7 +29,7 @@ const maxLine = 1 << 20
 // for itself. The text is UTF-8, Latin-1 or UTF-16. If a key occurs twice, the last value
 // applies. Errors contain the line number.
 func ReadProperties(r io.Reader) (Properties, error) {
-	data, err := readText(r)
+	data, err := textfile.ReadAll(r, maxFile)
 	if err != nil {
 		return nil, err
 	}

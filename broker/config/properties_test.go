@@ -60,7 +60,7 @@ func TestReadPropertiesErrors(t *testing.T) {
 		{`a=\u12x4`, `line 1: malformed escape \u12x4`},
 		{"a=b\r\n\rc\x00=\x00d\x00", "line 3: not text, or in another encoding than the lines before; save the file as UTF-8"},
 		{"\xff\xfea\x00=", "the UTF-16 text ends inside a character; save the file as UTF-8"},
-		{strings.Repeat("\n", maxFile+1), "longer than 8388608 bytes"},
+		{strings.Repeat("\n", maxFile+1), "it has more than 8388608 bytes"},
 		{"a=" + strings.Repeat("x", maxLine+1), "line 1: longer than 1048576 bytes"},
 		{"a=" + strings.Repeat("x", maxLine/2) + "\\\n" + strings.Repeat("y", maxLine/2+1), "line 1: longer than 1048576 bytes"},
 	} {

@@ -2,7 +2,6 @@ package container
 
 import (
 	"fmt"
-	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -50,11 +49,11 @@ func (m Machine) Lookup(name string) (string, error) {
 	if file == "" || m.get(name) != "" {
 		return m.get(name), nil
 	}
-	data, err := fs.ReadFile(m.Root, m.name(file))
+	text, err := m.read(file)
 	if err != nil {
 		return "", fmt.Errorf("%s_FILE: %w", name, err)
 	}
-	return strings.TrimSpace(string(data)), nil
+	return strings.TrimSpace(text), nil
 }
 
 // readInitialControllers reads the first voters of a dynamic quorum. Each entry is id@host:port:directory-id.

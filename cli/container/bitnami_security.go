@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -58,10 +57,10 @@ func (s *Setup) readBitnamiTLS(listeners []config.Listener) error {
 		s.add(config.SSLKeystoreLocation.Name(), keys)
 		return nil
 	}
-	chain, chainErr := fs.ReadFile(m.Root, m.name(keys))
-	key, keyErr := fs.ReadFile(m.Root, m.name(m.bitnamiFile("certs/kafka.keystore.key")))
-	s.add(config.SSLKeystoreCertificateChain.Name(), string(chain))
-	s.add(config.SSLKeystoreKey.Name(), string(key))
+	chain, chainErr := m.read(keys)
+	key, keyErr := m.read(m.bitnamiFile("certs/kafka.keystore.key"))
+	s.add(config.SSLKeystoreCertificateChain.Name(), chain)
+	s.add(config.SSLKeystoreKey.Name(), key)
 	return errors.Join(chainErr, keyErr)
 }
 

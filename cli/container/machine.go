@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"blumfeld/broker/kafkadir"
+	"blumfeld/internal/textfile"
 )
 
 // Machine is what a process sees of its container.
@@ -35,6 +36,12 @@ func Local(env []string) Machine {
 		Writable: func(dir string) bool { return syscall.Access(dir, writeAndSearch) == nil },
 		Shell:    func(command string) (string, error) { return shell(command, env) },
 	}
+}
+
+// read returns the text of a file that the user has mounted.
+func (m Machine) read(file string) (string, error) {
+	const maxFile = 1 << 20
+	return textfile.ReadFS(m.Root, m.name(file), maxFile)
 }
 
 // commandTimeout is the time that the command in a variable may take.

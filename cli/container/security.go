@@ -2,7 +2,6 @@ package container
 
 import (
 	"fmt"
-	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -84,11 +83,11 @@ func (s *Setup) readSecrets() error {
 		}
 		value := path.Join(secretsDir, file)
 		if v.isPassword {
-			data, err := fs.ReadFile(s.machine.Root, s.machine.name(value))
+			text, err := s.machine.read(value)
 			if err != nil { // not quoted, because some users write the password itself into the variable
 				return fmt.Errorf("%s must name a file in %s that the user of the container can read", v.name, secretsDir)
 			}
-			value = strings.TrimRight(string(data), "\r\n")
+			value = strings.TrimRight(text, "\n")
 		}
 		s.addAll(config.Properties{v.key: value}, v.name)
 	}

@@ -3,8 +3,6 @@ package schemas
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -95,18 +93,14 @@ func readText(c *call.Call, file string) (string, error) {
 		defer f.Close()
 		in = f
 	}
-	data, err := io.ReadAll(io.LimitReader(in, maxFile+1))
+	data, err := textfile.ReadAll(in, maxFile)
 	if err != nil {
 		return "", err
-	}
-	if len(data) > maxFile {
-		return "", fmt.Errorf("it has more than %d bytes", maxFile)
 	}
 	if line := textfile.FirstLatin1(data); line > 0 {
 		c.Notef("Warning: %s: line %d is not UTF-8, and is read as Latin-1. If the file has another encoding, save it as UTF-8.\n", file, line)
 	}
-	lines, err := textfile.Lines(data)
-	text := strings.Join(lines, "\n")
+	text, err := textfile.Text(data)
 	if err == nil && strings.TrimSpace(text) == "" {
 		err = errors.New("it is empty")
 	}

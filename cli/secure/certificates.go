@@ -13,6 +13,7 @@ import (
 	"time"
 	"unicode"
 
+	"blumfeld/internal/textfile"
 	"blumfeld/security/certs"
 )
 
@@ -27,12 +28,15 @@ const (
 	renewBefore     = 90 * day
 )
 
+// maxFile limits the files that a user can have edited or restored.
+const maxFile = 1 << 20
+
 func (s *Site) readPair(name string) (certs.Pair, error) {
-	data, err := os.ReadFile(s.path(name))
+	text, err := textfile.ReadFile(s.path(name), maxFile)
 	if err != nil {
 		return certs.Pair{}, err
 	}
-	pair, err := tls.X509KeyPair(data, data)
+	pair, err := tls.X509KeyPair([]byte(text), []byte(text))
 	if err != nil {
 		return certs.Pair{}, err
 	}

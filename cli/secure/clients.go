@@ -1,7 +1,6 @@
 package secure
 
 import (
-	"bytes"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
@@ -15,13 +14,14 @@ import (
 	"unicode/utf16"
 
 	"blumfeld/broker/config"
+	"blumfeld/internal/textfile"
 	"blumfeld/security/jaas"
 	"blumfeld/security/sasl"
 )
 
 // loadPassword reads the password of admin. Without its file, admin gets a new one: so whoever owns the data can always get in.
 func (s *Site) loadPassword() error {
-	data, err := os.ReadFile(s.path(javaFile))
+	text, err := textfile.ReadFile(s.path(javaFile), maxFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		s.password, s.newAdmin = rand.Text(), true
 		if err := s.write(newAdminFile, ""); err != nil {
@@ -35,7 +35,7 @@ func (s *Site) loadPassword() error {
 	if err != nil {
 		return err
 	}
-	p, _ := config.ReadProperties(bytes.NewReader(data))
+	p, _ := config.ReadProperties(strings.NewReader(text))
 	module, _ := jaas.ParseModule(p[config.SASLJAASConfig.Name()])
 	if s.password = module.Options["password"]; s.password == "" || module.Options["username"] != admin {
 		return fmt.Errorf("%s has no password of the user admin: delete the file, and admin gets a new password", s.path(javaFile))

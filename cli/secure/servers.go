@@ -6,6 +6,8 @@ import (
 	"os"
 	"regexp"
 	"strings"
+
+	"blumfeld/internal/textfile"
 )
 
 // servers returns bootstrap.servers. With all brokers in it, a client also starts while this one is down.
@@ -19,9 +21,13 @@ func (s *Site) listOthers(addresses []string) {
 	}
 	line := regexp.MustCompile(`(?m)^bootstrap\.servers=[^\r\n]*`)
 	for _, name := range []string{javaFile, rdkafkaFile} {
-		text, err := os.ReadFile(s.path(name))
+		var text string
+		data, err := os.ReadFile(s.path(name))
 		if err == nil {
-			err = s.write(name, line.ReplaceAllLiteralString(string(text), "bootstrap.servers="+s.servers()))
+			text, err = textfile.Value(data) // a password in Latin-1 must stay so, for Java
+		}
+		if err == nil {
+			err = s.write(name, line.ReplaceAllLiteralString(text, "bootstrap.servers="+s.servers()))
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			s.logger.Error("cannot update the files of --secure", "err", err)

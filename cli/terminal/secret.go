@@ -2,12 +2,11 @@ package terminal
 
 import (
 	"context"
-	"errors"
-	"io"
 	"os"
-	"strings"
 
 	"golang.org/x/term"
+
+	"blumfeld/internal/textfile"
 )
 
 // maxSecret is the longest line that AskSecret reads.
@@ -15,7 +14,7 @@ const maxSecret = 4 << 10
 
 // AskSecret reads one line. A terminal shows the question, but not the answer. About the end of ctx, see Ask.
 func (t *Terminal) AskSecret(ctx context.Context, question string) (string, error) {
-	read := func() ([]byte, error) { return readLine(t.In) }
+	read := func() (string, error) { return textfile.ReadLine(t.In, maxSecret) }
 	if t.InIsTerminal {
 		t.Notef("%s ", question)
 		defer t.Notef("\n")
@@ -27,9 +26,12 @@ func (t *Terminal) AskSecret(ctx context.Context, question string) (string, erro
 			return "", err
 		}
 		defer term.Restore(fd, state) // after Ctrl-C, the shell needs its echo
-		read = func() ([]byte, error) { return term.ReadPassword(fd) }
+		read = func() (string, error) {
+			line, err := term.ReadPassword(fd)
+			return string(line), err
+		}
 	}
-	var line []byte
+	var line string
 	done := make(chan error, 1)
 	go func() {
 		var err error
@@ -38,20 +40,8 @@ func (t *Terminal) AskSecret(ctx context.Context, question string) (string, erro
 	}()
 	select {
 	case err := <-done:
-		return strings.TrimSuffix(string(line), "\r"), err
+		return line, err
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
-}
-
-// readLine has no buffer, which would take the answer to the next question.
-func readLine(r io.Reader) (line []byte, err error) {
-	for next := make([]byte, 1); len(line) <= maxSecret; line = append(line, next[0]) {
-		if _, err := io.ReadFull(r, next); err == io.EOF || err == nil && next[0] == '\n' {
-			return line, nil
-		} else if err != nil {
-			return nil, err
-		}
-	}
-	return nil, errors.New("the line is too long")
 }

@@ -1,7 +1,9 @@
-// Package textfile owns the encodings in which editors and shells save a text. It must not know what the text means.
+// Package textfile owns the encodings in which editors and shells save a text, and the invisible characters that come with a web page. Each
+// file that a user types goes through it. It must not know what the text means.
 package textfile
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"slices"
@@ -32,6 +34,22 @@ func Lines(data []byte) ([]string, error) {
 		}
 	}
 	return lines, nil
+}
+
+// Text is Lines for a parser that wants one text. Its lines end with LF.
+func Text(data []byte) (string, error) {
+	lines, err := Lines(data)
+	return strings.Join(lines, "\n"), err
+}
+
+// Value is Text for a secret, which can also be random bytes. So it changes only a file that begins with a byte order mark.
+func Value(data []byte) (string, error) {
+	for _, mark := range []string{"\ufeff", "\xff\xfe", "\xfe\xff"} {
+		if bytes.HasPrefix(data, []byte(mark)) {
+			return Text(data)
+		}
+	}
+	return string(data), nil
 }
 
 // FirstLatin1 returns the number of the first line that Lines takes for Latin-1, or 0. It may be in another code page.

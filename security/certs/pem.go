@@ -1,7 +1,6 @@
 package certs
 
 import (
-	"bytes"
 	"crypto"
 	"crypto/x509"
 	"encoding/base64"
@@ -14,10 +13,10 @@ const pemBegin = "-----BEGIN "
 
 // decodePEM does not use encoding/pem, which needs line breaks and skips a damaged block. A value in a properties file has lost its line
 // breaks, and a damaged block can be a file that is still being written.
-func decodePEM(data []byte) (contents, error) {
+func decodePEM(file string) (contents, error) {
 	var store contents
-	for i, block := range bytes.Split(data, []byte(pemBegin))[1:] {
-		label, rest, _ := strings.Cut(string(block), "-----")
+	for i, block := range strings.Split(file, pemBegin)[1:] {
+		label, rest, _ := strings.Cut(block, "-----")
 		text, _, complete := strings.Cut(rest, "-----END "+label+"-----")
 		if !complete {
 			return contents{}, errors.New("a PEM block has no end")

@@ -10,7 +10,7 @@ import (
 func TestSubjectIsJavas(t *testing.T) {
 	// What X500Principal.getName of Java 17 prints for this certificate.
 	const want = `1.2.840.113549.1.9.1=#16066140622e6465,CN=alice,2.5.4.5=#13023432,STREET=\ \#1\; \<x\> \"y\" \\\ ,OU=a\=b+UID=7,O=Müller\, Söhne \+ Co,C=DE,DC=org`
-	if got := Subject(must(decodePEM(contentOf(t, "odd.pem"))).trusted[0]); got != want {
+	if got := Subject(must(decodePEM(string(contentOf(t, "odd.pem")))).trusted[0]); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }

@@ -8,11 +8,12 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"slices"
 	"strings"
+
+	"blumfeld/internal/textfile"
 )
 
 // Store is a key store or a trust store: a file, or PEM text. Its content decides how it is read, because Java also reads PKCS #12 under
@@ -48,11 +49,7 @@ func (s Store) read() ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxStore+1))
-	if len(data) > maxStore {
-		return nil, fmt.Errorf("the file is larger than %d MiB", maxStore>>20)
-	}
-	return data, err
+	return textfile.ReadAll(f, maxStore)
 }
 
 // explain adds the property and the file to an error. The properties of the store begin with `prefix`, and that of its text ends with `text`.
@@ -91,8 +88,9 @@ func decodeStore(data []byte, password string) (contents, error) {
 		return decodeJKS(data, password)
 	case bytes.HasPrefix(data, []byte("\xce\xce\xce\xce")):
 		return contents{}, errors.New("the format is JCEKS; convert it with keytool -importkeystore -deststoretype PKCS12")
-	case bytes.Contains(data, []byte(pemBegin)):
-		return decodePEM(data)
+	}
+	if text, err := textfile.Text(data); err == nil && strings.Contains(text, pemBegin) {
+		return decodePEM(text)
 	}
 	return decodePKCS12(data, password)
 }

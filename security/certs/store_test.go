@@ -99,6 +99,18 @@ func TestTrustStores(t *testing.T) {
 	}
 }
 
+func TestPEMFromPowerShell(t *testing.T) {
+	plain := contentOf(t, "odd.pem")
+	file := []byte("\xff\xfe")
+	for _, b := range []byte(strings.ReplaceAll(string(plain), "\n", "\r\n")) {
+		file = append(file, b, 0)
+	}
+	store, err := decodeStore(file, "")
+	if err != nil || len(store.trusted) != 1 || !store.trusted[0].Equal(must(decodeStore(plain, "")).trusted[0]) {
+		t.Errorf("the store trusts %q: %v", commonNames(store.trusted), err)
+	}
+}
+
 func TestErrorsNameTheKeyTheFileAndTheCause(t *testing.T) {
 	const password, keyPassword = "ssl.keystore.password is missing or wrong", "(ssl.key.password) is missing or wrong"
 	keys, text := file("openssl.p12", "store-secret"), string(contentOf(t, "aes256.pem"))

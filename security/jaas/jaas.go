@@ -6,6 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode/utf8"
+
+	"blumfeld/internal/textfile"
 )
 
 // Module is one login module with its options.
@@ -38,7 +41,7 @@ func ParseModule(text string) (Module, error) {
 
 // ParseFile reads sections of the form `Name { modules };`, and returns the modules by the names of their sections.
 func ParseFile(text string) (map[string][]Module, error) {
-	s := &scanner{rest: strings.TrimPrefix(text, "\ufeff")}
+	s := &scanner{rest: text}
 	sections := make(map[string][]Module)
 	for name := s.next(); name != (token{}); name = s.next() {
 		if !name.word || s.next() != (token{text: "{"}) {
@@ -113,8 +116,8 @@ func (s *scanner) skipThrough(end string) {
 func (s *scanner) next() token {
 	for s.rest != "" {
 		switch c := s.rest[0]; {
-		case c <= ' ':
-			s.skip(1)
+		case blank(s.rest) > 0:
+			s.skip(blank(s.rest))
 		case strings.HasPrefix(s.rest, "//"):
 			s.skipThrough("\n")
 		case strings.HasPrefix(s.rest, "/*"):
@@ -137,10 +140,20 @@ func (s *scanner) next() token {
 	return token{}
 }
 
+// blank returns the size of the white space with which a text begins, or 0.
+//
+// Deviation: Java takes an invisible character for a part of a word, so it does not find the option or the section after it.
+func blank(text string) int {
+	if r, size := utf8.DecodeRuneInString(text); r <= ' ' || textfile.Invisible(r) {
+		return size
+	}
+	return 0
+}
+
 func isSign(r rune) bool { return strings.ContainsRune(`=;{}"'`, r) }
 
 func endsWord(rest string) bool {
-	return rest[0] <= ' ' || isSign(rune(rest[0])) || strings.HasPrefix(rest, "//") || strings.HasPrefix(rest, "/*")
+	return blank(rest) > 0 || isSign(rune(rest[0])) || strings.HasPrefix(rest, "//") || strings.HasPrefix(rest, "/*")
 }
 
 // quoted reads a text with the escapes of Java's StreamTokenizer. A text without its end is a sign, which no rule accepts.

@@ -61,6 +61,16 @@ func TestLoginFile(t *testing.T) {
 			t.Errorf("%s in %s: %s", c.class, c.section, got)
 		}
 	}
+	const plain = "// a note\nA { B required user=\"a\u00a0\"; };"
+	for _, text := range []string{
+		strings.ReplaceAll(plain, "\n", "\r"), strings.ReplaceAll(plain, " ", "\u00a0"), strings.ReplaceAll(plain, "\u00a0", "\xa0"),
+		"\xff\xfe" + strings.ReplaceAll(strings.Join(strings.Split(plain, ""), "\x00"), "\u00a0", "\xa0") + "\x00",
+	} {
+		write(text)
+		if m, err := java.Module("B", nil, "A"); err != nil || m.Options["user"] != "a\u00a0" {
+			t.Errorf("%q gives %q, error %v", text, m, err)
+		}
+	}
 	for text, want := range map[string]string{"A {\nB required;\n}": "line 3", "A { B required; };\nA { };": "line 2", "A { B required };": "want ;"} {
 		write(text)
 		if _, err := java.Module("B", nil, "A"); err == nil || !strings.Contains(err.Error(), want) {

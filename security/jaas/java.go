@@ -2,9 +2,10 @@ package jaas
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
+
+	"blumfeld/internal/textfile"
 )
 
 // FileProperty is the system property that names Java's login file.
@@ -54,11 +55,12 @@ func (j Java) Module(class string, tolerated []string, sections ...string) (Modu
 	if path == "" {
 		return Module{}, nil
 	}
-	text, err := os.ReadFile(path)
+	const maxFile = 8 << 20
+	text, err := textfile.ReadFile(path, maxFile)
 	if err != nil {
 		return Module{}, fmt.Errorf("%s: %w", FileProperty, err)
 	}
-	file, err := ParseFile(string(text))
+	file, err := ParseFile(text)
 	if err != nil {
 		return Module{}, fmt.Errorf("%s: %w", path, err)
 	}

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 
+	"blumfeld/internal/textfile"
 	"blumfeld/security/certs"
 )
 
@@ -69,17 +70,17 @@ func (e Endpoint) String() string {
 	return (&url.URL{Scheme: e.url.Scheme, Opaque: e.url.Opaque, Host: e.url.Host, Path: e.url.Path}).String()
 }
 
-func (e Endpoint) read(ctx context.Context) ([]byte, error) {
+func (e Endpoint) read(ctx context.Context) (string, error) {
 	body, err := e.open(ctx)
 	if err != nil {
-		return nil, withoutURL(err)
+		return "", withoutURL(err)
 	}
 	defer body.Close()
-	data, err := io.ReadAll(io.LimitReader(body, maxDocument+1))
-	if len(data) > maxDocument {
-		return nil, fmt.Errorf("there are more than %d bytes", maxDocument)
+	data, err := textfile.ReadAll(body, maxDocument)
+	if err != nil {
+		return "", err
 	}
-	return data, err
+	return textfile.Text(data)
 }
 
 func (e Endpoint) open(ctx context.Context) (io.ReadCloser, error) {

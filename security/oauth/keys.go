@@ -1,7 +1,6 @@
 package oauth
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -102,13 +101,13 @@ func (s *KeySet) load() (keys []jose.JSONWebKey, skipped []string, _ error) {
 	const maxNamed = 20
 	ctx, cancel := context.WithTimeout(context.Background(), loadTime)
 	defer cancel()
-	data, err := s.from.read(ctx)
+	text, err := s.from.read(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	var set struct{ Keys []json.RawMessage }
-	if json.Unmarshal(bytes.TrimPrefix(data, []byte("\ufeff")), &set) != nil || set.Keys == nil {
-		return nil, nil, errors.New(`this is no JSON Web Key Set in UTF-8: want {"keys":[…]}`)
+	if json.Unmarshal([]byte(text), &set) != nil || set.Keys == nil {
+		return nil, nil, errors.New(`this is no JSON Web Key Set: want {"keys":[…]}`)
 	}
 	for i, raw := range set.Keys {
 		if k, err := parseKey(raw); err == nil {

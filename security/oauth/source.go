@@ -65,7 +65,7 @@ func (e Endpoint) Source(c Client) (Source, error) {
 	if e.isFile() {
 		return func(ctx context.Context, _ time.Time) (string, error) {
 			token, err := e.read(ctx)
-			return strings.TrimSpace(string(token)), err
+			return strings.TrimSpace(token), err
 		}, nil
 	}
 	if c.ID == "" || c.Secret == "" {

@@ -36,8 +36,10 @@ func TestUnsecuredTokens(t *testing.T) {
 }
 
 func TestTokenFile(t *testing.T) {
-	if got := must(must(fileWith(t, "a.b.c\n").Source(Client{}))(t.Context(), at(0))); got != "a.b.c" {
-		t.Errorf("%q", got)
+	for _, file := range []string{"a.b\n", "\ufeffa.b\r\n", "\xff\xfea\x00.\x00b\x00\r\x00\n\x00"} {
+		if got := must(must(fileWith(t, file).Source(Client{}))(t.Context(), at(0))); got != "a.b" {
+			t.Errorf("%q gives the token %q", file, got)
+		}
 	}
 }
 

@@ -24,7 +24,7 @@ func secrets(t *testing.T) string {
 	}
 	for name, text := range map[string]string{
 		"open/zone": "north\n", "open/all.properties": "zone = süd\nurl\\:port=80", "open/broken.properties": `a=\uhunter2`,
-		"open/large": strings.Repeat("x", maxContent+1), "opener/word": "hunter2",
+		"open/large": strings.Repeat("x", maxContent+1), "opener/word": "hunter2", "open/marked": "\ufeffnorth",
 	} {
 		path := filepath.Join(root, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
@@ -56,6 +56,7 @@ func TestResolve(t *testing.T) {
 		{"broker.rack=${env:ZONE", "${env:ZONE"},
 		{"broker.rack=${file:@/open/all.properties:zone}/${file:@/open/all.properties:url:port}", "süd/80"},
 		{"broker.rack=${dir:@/open:zone}", "north\n"},
+		{"broker.rack=${dir:@/open:marked}", "north"},
 		{"listener.name.a.ssl.key.password=${env:WORD}", "hunter2"},
 		{"broker.rack=${env:ZONE}" + allowlist, "west"},
 		{"broker.rack=${dir:@/open:inside}" + onlyOpen, "north\n"},
@@ -74,7 +75,7 @@ func TestResolve(t *testing.T) {
 		{"broker.rack=${file:@/open/broken.properties:a}", "!not a valid properties file (line 1)"},
 		{"broker.rack=${dir:@/open:../opener/word}", "!without a slash"},
 		{"broker.rack=${dir:@:open}", "!not a regular file"},
-		{"broker.rack=${dir:@/open:large}", "!longer than"},
+		{"broker.rack=${dir:@/open:large}", "!more than"},
 		{"broker.rack=${env:WORD}" + allowlist, "!does not match the whole name"},
 		{"broker.rack=${env:ZONE}" + allowlist + "(", "!allowlist.pattern: error parsing regexp"},
 		{"broker.rack=${dir:@/opener:word}" + onlyOpen, "!is outside of config.providers.dir.param.allowed.paths"},

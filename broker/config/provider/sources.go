@@ -3,13 +3,13 @@ package provider
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 
 	"blumfeld/broker/config"
+	"blumfeld/internal/textfile"
 )
 
 // The first parameter of each source is the key of the property that restricts it.
@@ -83,11 +83,15 @@ func (r resolver) content(limit, dir, name string) (string, error) {
 		return "", err
 	}
 	defer file.Close()
-	data, err := io.ReadAll(io.LimitReader(file, maxContent+1))
-	if len(data) > maxContent {
-		return "", fmt.Errorf("%s is longer than %d bytes", path, maxContent)
+	var value string
+	data, err := textfile.ReadAll(file, maxContent)
+	if err == nil {
+		value, err = textfile.Value(data)
 	}
-	return string(data), err
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	return value, nil
 }
 
 // checkAllowed returns an error if the property `limit` lists paths, and the file is under none of them. A symbolic link counts as its
