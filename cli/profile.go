@@ -92,7 +92,7 @@ type shownProfile struct {
 
 func (p profiles) show(name, current string) shownProfile {
 	path, _ := p.store.Path(name) // the name comes from the store
-	file, err := clientfile.Read(path)
+	file, _, err := clientfile.Read(path)
 	if err != nil {
 		p.Notef("warning: %s: %v\n", path, err)
 		return shownProfile{Name: name, Current: name == current, File: path}

@@ -95,9 +95,12 @@ func (n *newProfile) gather() (config.Properties, error) {
 	if err := n.checkFlags(); err != nil {
 		return nil, err
 	}
-	p, err := clientfile.Read(n.file)
+	p, warnings, err := clientfile.Read(n.file)
 	if err != nil {
 		return nil, fmt.Errorf("--command-config %s: %w", n.file, err)
+	}
+	for _, warning := range warnings {
+		n.Notef("warning: %s: %s\n", n.file, warning)
 	}
 	maps.DeleteFunc(p, func(key, _ string) bool { return !call.IsForConnections(key) && key != "client.id" })
 	if p["bootstrap.servers"] = cmp.Or(n.brokers, p["bootstrap.servers"]); p["bootstrap.servers"] == "" {
@@ -119,6 +122,8 @@ func (n *newProfile) gather() (config.Properties, error) {
 		transport = "PLAINTEXT"
 	case n.tls || n.ca != "" || n.user != "":
 		transport = "SSL"
+	case n.file != "" && transport == "":
+		n.Notef("warning: %s does not set security.protocol, so the profile has neither TLS nor a login\n", n.file)
 	}
 	if p["security.protocol"] = cmp.Or(transport, "PLAINTEXT"); hasLogin || n.user != "" {
 		p["security.protocol"] = "SASL_" + transport

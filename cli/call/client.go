@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -47,7 +48,7 @@ func (c *Call) Seeds() ([]string, error) {
 
 // ParseSeeds turns a list of brokers into HOST:PORT.
 func ParseSeeds(given string) (seeds []string, _ error) {
-	for _, entry := range strings.FieldsFunc(given, func(r rune) bool { return r == ',' || r == ' ' }) {
+	for _, entry := range strings.FieldsFunc(given, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) {
 		address := entry
 		if _, rest, ok := strings.Cut(entry, "://"); ok {
 			address = rest

@@ -3,7 +3,6 @@ package call
 import (
 	"crypto/tls"
 	"maps"
-	"slices"
 	"strings"
 
 	kgosasl "github.com/twmb/franz-go/pkg/sasl"
@@ -31,9 +30,15 @@ type Config struct {
 }
 
 // IsForConnections reports whether Config takes care of a key of a client.
-func IsForConnections(key string) bool {
-	return key == "bootstrap.servers" || slices.ContainsFunc([]string{"security.", "ssl.", "sasl.", config.ConfigProviders.Name()},
-		func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+func IsForConnections(key string) bool { return clientfile.IsForConnections(key) }
+
+// readClientFile returns the properties of a client file, and warns of what it leaves out. Its errors lack the path.
+func (c *Call) readClientFile(path string) (config.Properties, error) {
+	p, warnings, err := clientfile.Read(path)
+	for _, warning := range warnings {
+		c.Notef("warning: %s: %s\n", path, warning)
+	}
+	return p, err
 }
 
 // Config returns the configuration of the clients. It reads the file once.
@@ -45,7 +50,7 @@ func (c *Call) Config() (*Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := clientfile.Read(file)
+	p, err := c.readClientFile(file)
 	if profile != "" {
 		delete(p, "basic.auth.user.info") // it would go to any --registry
 	}

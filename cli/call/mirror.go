@@ -2,13 +2,12 @@ package call
 
 import (
 	"blumfeld/broker/config/provider"
-	"blumfeld/cli/internal/clientfile"
 	"blumfeld/internal/mirror/source"
 )
 
 // MirrorLogin reads the client configuration of a mirror's source. It returns what the brokers store, and its bootstrap.servers, if any.
 func (c *Call) MirrorLogin(file string) (login []byte, seeds []string, _ error) {
-	p, err := clientfile.Read(file)
+	p, err := c.readClientFile(file)
 	if err == nil {
 		p, err = provider.ResolveAll(p, c.Env)
 	}

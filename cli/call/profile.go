@@ -57,7 +57,7 @@ func (c *Call) chooseFile() (file, profile string, err error) {
 }
 
 func brokersOf(path string) ([]string, error) {
-	p, err := clientfile.Read(path)
+	p, _, err := clientfile.Read(path)
 	if err != nil {
 		return nil, err
 	}

@@ -192,7 +192,7 @@ func TestCommandConfig(t *testing.T) {
 			{"ssl.truststore.location=" + writeFile(t, stranger.CertificatePEM()), call.Denied, `Set ssl.truststore.location`},
 			{"security.protocol=SSL", call.Unreachable, `security.protocol`},
 			{"security.protocol=TLS", call.Usage, `must be PLAINTEXT`},
-			{"ssl.ca.location=ca.pem", call.Usage, `ssl.ca.location is not supported`},
+			{"ssl.ca.location=ca.pem", 0, `"ssl.ca.location" has no effect`},
 			{"ssl.engine.factory.class=com.example.Engine", call.Usage, `ssl.engine.factory.class`},
 			{"sasl.login.callback.handler.class=com.example.Handler", call.Usage, `sasl.login.callback.handler.class`},
 			{"sasl.mechanism=GSSAPI", call.Usage, `Kerberos`},

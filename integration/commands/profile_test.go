@@ -205,3 +205,18 @@ func (t tap) Write(p []byte) (int, error) {
 	t.sent.Write(p)
 	return t.Conn.Write(p)
 }
+
+func TestClientFilesOfOthers(t *testing.T) {
+	eachGuarded(t, func(t *testing.T, c guarded) {
+		h := home{c.target, t.TempDir()}
+		c.runAs(pipes("\ufeffpears\r\n"), "user", "create", "ann").want(0)
+		for _, line := range []string{"ssl.protocol=TLSv1.2", "ssl.protocol=TLS", "ssl.client.auth=true", "bootstrap.servers=10.0.0.1:9094\t",
+			"security.protocol=PLAINTEXT\n\u200bsecurity.protocol\u00a0=SASL_SSL"} {
+			h.do("profile add ann --replace --command-config " + c.login("ann", "pears", line)).want(0)
+			h.do("topic list --profile ann").want(0)
+		}
+		exported := writeFile(t, "export security.protocol=SASL_SSL\n")
+		h.do("profile add open -b 10.0.0.1 --command-config "+exported).want(0, `the file has no effect`, `neither TLS nor a login`)
+		h.do("topic list -b 10.0.0.1 --command-config "+exported).want(0, `the file has no effect`)
+	})
+}

@@ -13,6 +13,21 @@ import (
 	"blumfeld/security/certs"
 )
 
+// Unknown reports whether a key begins with security. or ssl., although Java's client does not have it, and so ignores it.
+func Unknown(key string) bool {
+	switch key {
+	case "security.protocol", config.SecurityProviders.Name():
+		return false
+	case config.SSLClientAuth.Name(), config.SSLPrincipalMappingRules.Name(), config.SSLAllowDNChanges.Name(), config.SSLAllowSANChanges.Name():
+		return true
+	}
+	if strings.HasPrefix(key, "ssl.") {
+		_, ofBroker := config.BrokerDefs().Lookup(key)
+		return !ofBroker
+	}
+	return strings.HasPrefix(key, "security.")
+}
+
 // Listener returns the kind of listener that a client expects.
 func Listener(p config.Properties) (l config.Listener, _ error) {
 	for key := range p {
@@ -39,12 +54,9 @@ func TLS(p config.Properties) (certs.Config, error) {
 		}
 		ssl[key] = p[key]
 	}
-	values, warnings, err := config.Parse(ssl)
+	values, _, err := config.Parse(ssl) // it warns of keys such as ssl.protocol, which only choose a part of Java
 	if err != nil {
 		return certs.Config{}, err
-	}
-	if len(warnings) > 0 {
-		return certs.Config{}, fmt.Errorf("this value of %s is not supported", warnings[0].Key)
 	}
 	return values.TLS(), nil
 }

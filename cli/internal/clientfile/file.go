@@ -1,12 +1,11 @@
-// Package clientfile owns the properties files that commands write for Kafka clients, and the folder in which a user keeps such files as
-// profiles. It must not know flags, or connect to a broker.
+// Package clientfile owns the properties files of Kafka clients, which commands read and write, and the folder in which a user keeps such
+// files as profiles. It must not know flags, or connect to a broker.
 package clientfile
 
 import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"unicode/utf16"
@@ -17,19 +16,6 @@ import (
 	"blumfeld/security/jaas"
 	"blumfeld/security/sasl"
 )
-
-// Read returns the properties of a file, and none for "". Its errors lack the path.
-func Read(path string) (config.Properties, error) {
-	if path == "" {
-		return config.Properties{}, nil
-	}
-	in, err := os.Open(path)
-	if err != nil {
-		return nil, errors.Unwrap(err)
-	}
-	defer in.Close()
-	return config.ReadProperties(in)
-}
 
 // Format returns the text of a file. It is ASCII, because Java reads Latin-1.
 func Format(p config.Properties) (text []byte) {

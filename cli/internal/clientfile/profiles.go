@@ -11,6 +11,7 @@ import (
 
 	"blumfeld/broker/config"
 	"blumfeld/internal/atomicfile"
+	"blumfeld/internal/textfile"
 )
 
 const (
@@ -82,8 +83,8 @@ func (p Profiles) Current() (string, error) {
 	if _, err := os.Stat(path); p.dir == "" || err != nil {
 		return "", nil
 	}
-	name, err := os.ReadFile(path)
-	return strings.TrimSpace(string(name)), err
+	name, err := textfile.ReadFile(path, maxFile)
+	return strings.TrimSpace(name), err
 }
 
 // Use makes a profile the current one, or none for "".
