@@ -34,13 +34,17 @@ func (f *flags) takeFile(root *cobra.Command, args []string) error {
 	return nil
 }
 
-// mistypedCommand returns an error if the first operand is more likely meant as a command than as a file.
+// mistypedCommand returns an error if the first operand is more likely meant as a command than as a file. A file with properties always wins,
+// so that a new command does not break a start from a file with a similar name.
 func mistypedCommand(root *cobra.Command, word string) error {
 	if strings.ContainsAny(word, "./=") {
 		return nil
 	}
 	info, err := os.Stat(word)
 	isFile := err == nil && !info.IsDir()
+	if isFile && (!info.Mode().IsRegular() || hasProperties(word)) { // a pipe can be read only once
+		return nil
+	}
 	if ours := hintForWord(root, word); ours != "" && !isFile {
 		return fmt.Errorf("%q is no command: did you mean %s?", word, ours)
 	}
@@ -53,6 +57,11 @@ func mistypedCommand(root *cobra.Command, word string) error {
 		return fmt.Errorf("%q is neither a command nor a properties file (see --help)", word)
 	}
 	return nil
+}
+
+func hasProperties(path string) bool {
+	file, err := readProperties(path)
+	return err == nil && len(file.Properties) > 0
 }
 
 // explainFlag gives the cause of an unknown flag: a mistyped command, or a habit from another program.

@@ -26,13 +26,15 @@ func writeFiles(t *testing.T, files map[string]string) {
 func TestRefusedStarts(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeFiles(t, map[string]string{
-		"a.properties": "log.dirs=data\nlisteners=PLAINTEXT://127.0.0.1:0", "versoin": "log.dirs=", "docs/a": "",
+		"a.properties": "log.dirs=data\nlisteners=PLAINTEXT://127.0.0.1:0", "versoin": "#!/bin/sh\nmake", "test": "log.retention.ms=soon", "docs/a": "",
 		"thousand.properties": "log.retention.ms=1\u00a0000", "unset.properties": "log.dirs=${env:PLACE}",
 	})
 	for line, want := range map[string]string{
 		"helth":                            `"helth" is no command: did you mean blumfeld health?`,
 		"helth --quick":                    "did you mean blumfeld health?",
 		"versoin":                          "write ./versoin",
+		"test":                             "Invalid value soon",
+		"test --quick":                     "unknown flag: --quick",
 		"docs":                             "neither a command nor a properties file",
 		"b.properties":                     "open b.properties: no such file",
 		"a.properties a.properties":        "one properties file",
