@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"blumfeld/controller/etcd"
+	"blumfeld/internal/escape"
 )
 
 // logsJSON reports whether the flag or the environment asks for log lines in JSON.
@@ -34,7 +35,7 @@ func newLogger(w io.Writer, level slog.Leveler, json bool) *slog.Logger {
 }
 
 func jsonLogger(w io.Writer, level slog.Leveler) *slog.Logger {
-	return slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{Level: level, ReplaceAttr: asInText}))
+	return slog.New(slog.NewJSONHandler(escape.JSONWriter{W: w}, &slog.HandlerOptions{Level: level, ReplaceAttr: asInText}))
 }
 
 // asInText gives durations, addresses and other values the form that they have in the text format. Otherwise JSON would show the inside of a

@@ -47,3 +47,15 @@ func TestJSONHasValuesAsInText(t *testing.T) {
 		t.Errorf("the line has %v, want %v", got, want)
 	}
 }
+
+func TestLogsHaveNoControls(t *testing.T) {
+	var text, asJSON strings.Builder
+	const client = "shop\u009b2J\u202e"
+	newLogger(&text, nil, false).Warn("refused", "client", client)
+	jsonLogger(&asJSON, nil).Warn("refused", "client", client)
+	for _, line := range []string{text.String(), asJSON.String()} {
+		if !strings.Contains(line, `"shop\u009b2J\u202e"`) {
+			t.Errorf("the line lacks the escapes: %q", line)
+		}
+	}
+}

@@ -12,10 +12,11 @@ import (
 	"io"
 	"iter"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"blumfeld/internal/escape"
 )
 
 // Record is a record to write.
@@ -119,5 +120,5 @@ func writeString(w io.Writer, text []byte) {
 
 // needsEscape also holds for the characters that JSON allows, but that control a terminal.
 func needsEscape(r rune) bool {
-	return r < ' ' || r == '"' || r == '\\' || r > '~' && unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
+	return r == '"' || r == '\\' || escape.Needed(r)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/broker/config"
+	"blumfeld/internal/escape"
 	"blumfeld/protocol/batch"
 )
 
@@ -241,5 +242,5 @@ func appendString(dst []byte, s string) []byte {
 	if err != nil {
 		return append(dst, `""`...)
 	}
-	return append(dst, quoted...)
+	return append(dst, escape.JSON(quoted)...)
 }

@@ -75,3 +75,10 @@ func TestTraceIsBoundedJSON(t *testing.T) {
 		}
 	}
 }
+
+func TestTraceHasNoControls(t *testing.T) {
+	line := traceOf(t, &kmsg.DescribeGroupsRequest{Groups: []string{"größe\x1b\x7f\u009b2J\u202e"}})
+	if want := `"größe\u001b\u007f\u009b2J\u202e"`; !strings.Contains(line, want) {
+		t.Errorf("the trace is %q, want %s in it", line, want)
+	}
+}
