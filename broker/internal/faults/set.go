@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -72,13 +71,19 @@ func (s *Set) current() []*rule {
 	return s.active
 }
 
+// highestID limits the id that a caller chooses. The next rule needs a higher one on all brokers, so a fixed limit would let one rule block all
+// later ones. This one rises, and stays within the numbers of JavaScript.
+func highestID(now time.Time) int { return int(now.UnixMilli()) }
+
 func (s *Set) add(a fault.Addition) (fault.Status, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case len(s.current()) == maxActive:
 		return fault.Status{}, fmt.Errorf("%d rules are active, which is the limit: clear some", maxActive)
-	case a.ID != 0 && (a.ID <= s.lastID || a.ID > math.MaxInt32):
+	case a.ID > highestID(time.Now()):
+		return fault.Status{}, fmt.Errorf("the id %d is too large: the next one is %d", a.ID, s.lastID+1)
+	case a.ID != 0 && a.ID <= s.lastID:
 		return fault.Status{}, fmt.Errorf("the id %d is not free: the next one is %d", a.ID, s.lastID+1)
 	case len(s.kept) == maxKept:
 		oldest := slices.IndexFunc(s.kept, func(r *rule) bool { return !slices.Contains(s.active, r) })

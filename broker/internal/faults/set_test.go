@@ -3,6 +3,7 @@ package faults
 import (
 	"io"
 	"log/slog"
+	"math"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -144,6 +145,29 @@ func TestChaosWaitsForProgress(t *testing.T) {
 		}
 		if faults < 8 || commits < faults {
 			t.Errorf("%d commits, %d faults", commits, faults)
+		}
+	})
+}
+
+// A command gives the next id of one broker to all.
+func TestNoIDBlocksLaterRules(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rule, err := fault.Parse("lose-ack --all")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for id, accepted := range map[int]bool{math.MaxInt32: true, highestID(time.Now()): true, math.MaxInt64: false, -1: false} {
+			told, other := newSet(), newSet()
+			if _, err := told.add(fault.Addition{Rule: rule, ID: id}); (err == nil) != accepted {
+				t.Errorf("the id %d gets the error %v", id, err)
+			}
+			wait.Pass(time.Millisecond)
+			next := told.list().NextID
+			for _, s := range []*Set{told, other} {
+				if got, err := s.add(fault.Addition{Rule: rule, ID: next}); err != nil || got.ID != next {
+					t.Errorf("after the id %d, a rule with the id %d gets %d, error %v", id, next, got.ID, err)
+				}
+			}
 		}
 	})
 }
