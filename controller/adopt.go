@@ -77,6 +77,7 @@ func (c *Controller) RaiseLeaderEpochs(ctx context.Context, minEpoch func(topic 
 //
 // Errors: UnknownServerError if the counter in the store is damaged; RequestTimedOut if ctx ended.
 func (c *Controller) ReserveProducerIDs(ctx context.Context, next int64) error {
+	next = leavingRoom(next)
 	rev, err := c.update(ctx, func(img *metadata.Image) ([]store.Cond, []store.Op, error) {
 		if err := checkProducerIDs(img); err != nil {
 			return nil, nil, err

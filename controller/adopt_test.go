@@ -2,6 +2,7 @@ package controller
 
 import (
 	"errors"
+	"math"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -70,5 +71,15 @@ func TestReserveProducerIDs(t *testing.T) {
 	}
 	if first, _, err := c.AllocateProducerIDs(t.Context()); err != nil || first != 5001 {
 		t.Fatalf("the first producer id is %d, want 5001; error %v", first, err)
+	}
+}
+
+func TestInventedProducerIDLeavesRoom(t *testing.T) {
+	c := start(t, store.NewMem(), Options{}, oneBroker)
+	if err := c.ReserveProducerIDs(t.Context(), math.MaxInt64); err != nil {
+		t.Fatal(err)
+	}
+	if first, _, err := c.AllocateProducerIDs(t.Context()); err != nil || first < 1<<52 || first >= 1<<53 {
+		t.Fatalf("the first producer id is %d, want one beyond those of real producers; error %v", first, err)
 	}
 }

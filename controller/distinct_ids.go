@@ -8,6 +8,9 @@ import (
 	"blumfeld/controller/store"
 )
 
+// highestStart limits the random point from which a cluster counts. JavaScript's numbers have room beyond it.
+const highestStart = 1 << 52
+
 // withDistinctProducerIDs lets the transaction that stores the first mirror also move the counter of producer ids to a random point. So no
 // Image has a mirror and still assigns the ids that its source has.
 func withDistinctProducerIDs(img *metadata.Image, conds []store.Cond, ops []store.Op) ([]store.Cond, []store.Op, error) {
@@ -15,8 +18,7 @@ func withDistinctProducerIDs(img *metadata.Image, conds []store.Cond, ops []stor
 	if p.Mirrored || p.Damaged && img.Mirrors().Len() > 0 {
 		return conds, ops, nil
 	}
-	const highest = 1 << 52 // JavaScript's numbers have room beyond it
-	p.Mirrored, p.Next = true, max(awayFrom(p.Next), metadata.DistinctProducerIDs+rand.Int64N(highest-metadata.DistinctProducerIDs))
+	p.Mirrored, p.Next = true, max(awayFrom(p.Next), metadata.DistinctProducerIDs+rand.Int64N(highestStart-metadata.DistinctProducerIDs))
 	return append(conds, store.IfRevision(metadata.ProducerIDsKey, p.ModRevision)), append(ops, store.Put(metadata.ProducerIDsKey, p.Encode())), checkProducerIDs(img)
 }
 
@@ -26,4 +28,13 @@ func awayFrom(next int64) int64 {
 		return next
 	}
 	return next + metadata.DistinctProducerIDs + rand.Int64N(metadata.DistinctProducerIDs)
+}
+
+// leavingRoom replaces an id to which no cluster has counted: a client has invented it, and it would use up the ids. It hides the highest real
+// one, so the result is a random point beyond all starts.
+func leavingRoom(next int64) int64 {
+	if next > math.MaxInt64/2 {
+		return highestStart + rand.Int64N(highestStart/2)
+	}
+	return next
 }
