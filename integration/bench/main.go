@@ -67,6 +67,7 @@ func main() {
 	flag.IntVar(&o.balanced, "balanced", 5<<30, "bytes that move to a new broker in the row about balancing; the disk needs five times as much, and 8 GiB more")
 	flag.DurationVar(&o.sustained, "sustained", sustainedPeriod, "length of the row with a steady 40 MB/s, whose name does not change; the disk needs 120 MB for each second")
 	flag.IntVar(&o.partitions, "partitions", idlePartitions, "number of idle partitions in their row, whose name does not change")
+	flag.IntVar(&o.recovered, "recovered", recoveredPartitions, "number of partitions in the row about recover, whose name does not change")
 	flag.DurationVar(&o.warmUp, "warm-up", warmUpLimit, "longest warm-up of a broker for a row")
 	flag.StringVar(&o.binary, "binary", "", "measure this build of Blumfeld; by default the bench builds it")
 	flag.StringVar(&o.older, "older", "", "another build of Blumfeld, whose figures are only printed")

@@ -16,6 +16,7 @@ type load struct {
 	balanced   int           // bytes that move to a new broker
 	sustained  time.Duration // length of the row with a steady 40 MB/s
 	partitions int           // number of idle partitions
+	recovered  int           // number of partitions that come back from the bucket
 	warmUp     time.Duration // limit of the warm-up of one broker for one row
 	kafka      string        // path of the launcher of Kafka's tools
 }

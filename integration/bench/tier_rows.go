@@ -19,14 +19,16 @@ import (
 const oldConsumers, remoteSegments = 200, 100_000
 
 func tierRows() (list []row) {
+	const prefix = "tiered storage with 30 ms for each request: "
 	add := func(name string, work func(context.Context, *tierSite) ([]measured, error)) {
-		list = append(list, row{set: "tier", own: true, noWarmUp: true, name: "tiered storage with 30 ms for each request: " + name, run: onTierSite(work)})
+		list = append(list, row{set: "tier", own: true, noWarmUp: true, name: prefix + name, run: onTierSite(work)})
 	}
 	add("one consumer of 2 GiB of old records", oneOldConsumer)
 	add(show(oldConsumers)+" consumers at different old offsets", manyOldConsumers)
 	add("produce 32 MB/s during uploads", produceDuringUploads)
 	add("start with "+show(remoteSegments)+" remote segments", startWithSegments)
-	return list
+	return append(list, row{set: "tier", own: true, noWarmUp: true, limit: 15 * time.Minute, run: recoverAllDisks,
+		name: prefix + "recover " + show(recoveredPartitions) + " partitions"})
 }
 
 // largeHistory has objects of nearly 32 MiB.

@@ -80,6 +80,15 @@ func (s *tierSite) serve() *httptest.Server {
 	}))
 }
 
+// useStore lets all later processes find the store at this URL, and no other.
+func useStore(url string) (err error) {
+	for _, variable := range buckettest.Environment(url) {
+		name, value, _ := strings.Cut(variable, "=")
+		err = errors.Join(err, os.Setenv(name, value))
+	}
+	return err
+}
+
 // onTierSite gives the work of a row with `own` a site for one run.
 func onTierSite(work func(context.Context, *tierSite) ([]measured, error)) rowWork {
 	return func(ctx context.Context, _ load, program *broker) (list []measured, err error) {
@@ -89,11 +98,8 @@ func onTierSite(work func(context.Context, *tierSite) ([]measured, error)) rowWo
 		s := new(tierSite)
 		server := s.serve()
 		defer server.Close()
-		for _, variable := range buckettest.Environment(server.URL) {
-			name, value, _ := strings.Cut(variable, "=")
-			if err := os.Setenv(name, value); err != nil {
-				return nil, err
-			}
+		if err := useStore(server.URL); err != nil {
+			return nil, err
 		}
 		s.url = server.URL + "/bench/"
 		if s.broker, err = newBlumfeld(program.binary, program.dir, "--tier", "s3://bench", "--override", "blumfeld.tier.upload.ms=8000"); err != nil {
