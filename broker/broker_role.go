@@ -30,7 +30,7 @@ const manyPartitions = 1000
 // startBroker starts the remaining parts of a node with the role broker.
 func (n *node) startBroker(ctx context.Context) (Started, error) {
 	v, live := n.Values, settings.NewLive(n.Values, n.controller.Image)
-	n.bucket = n.openOwnBucket()
+	n.addProver()
 	var s *server.Server
 	n.addReader(live, func() { s.Reclaim() })
 	p := n.newPartitions(live)
@@ -72,8 +72,8 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	if err := c.Start(ctx); err != nil {
 		return Started{}, err
 	}
-	n.parts.push(follow(n.controller, configure, n.whileRegistered(p.apply), brokers.Apply, n.whileRegistered(c.Apply), n.whileRegistered(n.keeper.Apply),
-		n.whileRegistered(n.steward.Apply), n.whileRegistered(n.copier.Apply), n.whileRegistered(n.mirrors.Apply), n.stopIfRemoved))
+	n.parts.push(follow(n.controller, configure, n.whileRegistered(p.apply), brokers.Apply, n.whileRegistered(c.Apply), n.whileRegistered(n.prover.Apply),
+		n.whileRegistered(n.keeper.Apply), n.whileRegistered(n.steward.Apply), n.whileRegistered(n.copier.Apply), n.whileRegistered(n.mirrors.Apply), n.stopIfRemoved))
 	n.keepHouse(p.set)
 	n.parts.push(c.StopTxns)
 

@@ -33,6 +33,7 @@ import (
 	"blumfeld/controller/store"
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/mirror/copier"
+	"blumfeld/internal/tier/identity"
 	"blumfeld/internal/tier/keeper"
 	"blumfeld/internal/tier/reader"
 	"blumfeld/logstore"
@@ -65,6 +66,7 @@ type node struct {
 	dirs         *logdirs.Dirs
 	store        store.Store
 	bucket       bucket.Store
+	prover       *identity.Prover
 	keeper       *keeper.Keeper
 	steward      *steward.Steward // nil without a bucket
 	copier       *copier.Copier

@@ -86,13 +86,13 @@ func (c *Controller) planPartitionsWith(img *metadata.Image, n NewPartitions, bo
 	assignments := n.Assignments
 	if assignments != nil {
 		for i, replicas := range assignments {
-			if err := checkManualAssignment(img, int32(have+i), replicas, factor); err != nil {
+			if err := checkManualAssignment(img, old, int32(have+i), replicas, factor); err != nil {
 				return nil, nil, err
 			}
 		}
 	} else {
 		var err error
-		if assignments, err = placeReplicas(takers(img), additional, int16(factor), c.draw); err != nil {
+		if assignments, err = c.place(img, old, additional, int16(factor)); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -221,10 +221,11 @@ func (c *Controller) assignNewTopic(img *metadata.Image, t NewTopic) ([][]int32,
 	if replicas == -1 {
 		replicas = c.opts.DefaultReplicationFactor
 	}
+	topic := &metadata.Topic{Configs: t.Configs}
 	if img.Joined() && c.getsDefault(t) {
-		replicas = int16(JoinedFactor(img))
+		replicas = int16(max(min(JoinedFactor(img), len(takersOf(img, topic))), 1))
 	}
-	placed, err := placeReplicas(takers(img), int(partitions), replicas, c.draw)
+	placed, err := c.place(img, topic, int(partitions), replicas)
 	if refusal, ok := err.(*Error); ok {
 		return nil, refuse(refusal.Code, "Unable to replicate the partition %d time(s): %s", replicas, refusal.Message)
 	}
@@ -244,7 +245,7 @@ func manualAssignments(img *metadata.Image, t NewTopic) ([][]int32, error) {
 		if _, twice := assigned[a.Partition]; twice {
 			return nil, refuse(kerr.InvalidReplicaAssignment, "Found multiple manual partition assignments for partition %d", a.Partition)
 		}
-		if err := checkManualAssignment(img, a.Partition, a.Replicas, factor); err != nil {
+		if err := checkManualAssignment(img, &metadata.Topic{Configs: t.Configs}, a.Partition, a.Replicas, factor); err != nil {
 			return nil, err
 		}
 		factor = len(a.Replicas)
@@ -263,11 +264,11 @@ func manualAssignments(img *metadata.Image, t NewTopic) ([][]int32, error) {
 
 // checkManualAssignment returns an error if a new partition cannot have the given replicas. `factor` is the number of
 // replicas of the topic's other partitions, or -1 for the first partition.
-func checkManualAssignment(img *metadata.Image, partition int32, replicas []int32, factor int) error {
+func checkManualAssignment(img *metadata.Image, t *metadata.Topic, partition int32, replicas []int32, factor int) error {
 	if err := checkReplicas(img, replicas); err != nil {
 		return err
 	}
-	if err := checkTakers(img, replicas); err != nil {
+	if err := checkTakers(img, t, replicas); err != nil {
 		return err
 	}
 	if factor >= 0 && len(replicas) != factor {
@@ -281,14 +282,16 @@ func checkManualAssignment(img *metadata.Image, partition int32, replicas []int3
 	return nil
 }
 
-// checkTakers returns an error if one of these brokers takes no new replicas.
-func checkTakers(img *metadata.Image, brokers []int32) error {
+// checkTakers returns an error if one of these brokers takes no new replicas of a topic.
+func checkTakers(img *metadata.Image, t *metadata.Topic, brokers []int32) error {
 	for _, id := range brokers {
 		switch {
 		case img.Cordoned(id):
 			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but all its log directories are cordoned.", id)
 		case !img.TakesReplicas(id):
 			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but this broker is being drained.", id)
+		case lacksTier(img, t)(id):
+			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but it does not read the cluster's tiered storage.", id)
 		}
 	}
 	return nil

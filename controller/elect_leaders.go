@@ -45,7 +45,7 @@ func planElection(img *metadata.Image, tp TopicPartition, election Election) (*c
 	if err := checkNoneAwaited(img, kerr.EligibleLeadersNotAvailable); err != nil {
 		return nil, err
 	}
-	next, changed := changePartition(p, partitionChange{election: election, eligible: mayLead(img, p), gone: gone(img), minInsync: minInsync(img, t)})
+	next, changed := changePartition(p, partitionChange{election: election, eligible: mayLead(img, t, p), gone: gone(img), minInsync: minInsync(img, t)})
 	if changed && election == ElectUnclean && len(next.Removing) > 0 && allFunc(next.Removing, gone(img)) {
 		// The move may have waited only for a leader. No follower is left whose return would end it.
 		next, _ = changePartition(next, partitionChange{eligible: img.Active, minInsync: minInsync(img, t)})

@@ -42,7 +42,7 @@ func (c *Controller) planAnnouncement(img *metadata.Image) ([]store.Cond, []stor
 	last, _ := img.Node(c.opts.NodeID)
 	sameFormat, _ := img.SetFormat(img.Format())
 	conds := []store.Cond{sameFormat, store.IfRevision(metadata.FeaturesKey, img.FeaturesEpoch())}
-	n := metadata.Node{Format: metadata.NewestFormat, Features: featureRanges(c.features), Directories: last.Directories}
+	n := metadata.Node{Format: metadata.NewestFormat, Features: featureRanges(c.features), Directories: last.Directories, Tier: last.Tier}
 	return conds, metadata.Announce(c.opts.NodeID, n), nil
 }
 

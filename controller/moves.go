@@ -95,11 +95,11 @@ func (c *Controller) writeMoves(ctx context.Context, moves []Move, own bool) err
 		added := without(m.Replicas, func(id int32) bool { return slices.Contains(p.Replicas, id) })
 		if p.ModRevision != m.Revision || p.Damaged || p.Leader == metadata.NoLeader || p.Reassigning() && p.Automatic != own ||
 			!allFunc(p.ISR, func(id int32) bool { return slices.Contains(m.Replicas, id) }) ||
-			!allFunc(added, func(id int32) bool { return img.Active(id) && img.TakesReplicas(id) }) {
+			!allFunc(added, func(id int32) bool { return img.Active(id) && img.TakesReplicas(id) && !lacksTier(img, t)(id) }) {
 			return nil
 		}
 		next, changed := changePartition(p, partitionChange{
-			reassign: &reassignment{m.Replicas, m.Adding, m.Removing, own}, election: election, eligible: img.Active, minInsync: minInsync(img, t),
+			reassign: &reassignment{m.Replicas, m.Adding, m.Removing, own}, election: election, eligible: withTier(img, t, p, img.Active), minInsync: minInsync(img, t),
 		})
 		if !changed {
 			return nil

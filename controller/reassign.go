@@ -64,7 +64,7 @@ func (c *Controller) planReassignment(img *metadata.Image, r Reassignment, facto
 		if next = newReassignment(p.Replicas, r.Replicas); len(next.adding) > 0 && c.onlyWriter() {
 			return nil, refuse(kerr.InvalidReplicaAssignment, "Replicas cannot be moved: this broker is not part of a cluster.")
 		}
-		if err := checkTakers(img, next.adding); err != nil {
+		if err := checkTakers(img, t, next.adding); err != nil {
 			return nil, err
 		}
 	}

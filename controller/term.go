@@ -229,7 +229,7 @@ func (t *Term) settle(ctx context.Context) (*metadata.Image, error) {
 		}
 		allHealthy := true
 		unhealthy := func(p metadata.PartitionState) bool {
-			healthy := p.Leader != metadata.NoLeader && len(p.ELR) == 0 && len(p.Crashed) == 0 && allFunc(p.ISR, img.Healthy)
+			healthy := p.Leader != metadata.NoLeader && len(p.ELR) == 0 && len(p.Crashed) == 0 && allFunc(p.ISR, img.Healthy) && !img.LacksTier(p.Leader)
 			allHealthy = allHealthy && healthy
 			return !healthy
 		}
@@ -269,7 +269,7 @@ func (t *Term) settlePartition(img *metadata.Image, topic *metadata.Topic, parti
 		leaves:    leavesISR(img, p, minInsync(img, topic)),
 		lost:      func(id int32) bool { b, ok := img.Broker(id); return ok && b.Unclean },
 		minInsync: minInsync(img, topic),
-		eligible:  mayLead(img, p),
+		eligible:  mayLead(img, topic, p),
 		compares:  compares(img, p),
 		longest:   longestLog(img, p),
 	})
@@ -290,7 +290,7 @@ func (t *Term) restorePreferred(ctx context.Context) error {
 		if !t.lasts(img) {
 			return p, false
 		}
-		return changePartition(p, partitionChange{election: ElectPreferred, eligible: mayLead(img, p), minInsync: minInsync(img, topic)})
+		return changePartition(p, partitionChange{election: ElectPreferred, eligible: mayLead(img, topic, p), minInsync: minInsync(img, topic)})
 	}, t.owned())
 	return err
 }

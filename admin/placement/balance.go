@@ -42,6 +42,8 @@ type Load struct {
 	Freedom Freedom
 	// Internal is true for a topic of the coordinators. All groups depend on it, so it gets its replicas first.
 	Internal bool
+	// Barred has brokers that get no replica of the partition, and not its lead.
+	Barred []int32
 }
 
 // Cluster is the input of Balance. A replica on a broker that is not among the Hosts stays.
@@ -117,6 +119,8 @@ type load struct {
 }
 
 func (l *load) has(h *host) bool { return slices.Contains(l.on, h) }
+
+func (l *load) admits(h *host) bool { return h.Role == Open && !slices.Contains(l.Barred, h.ID) }
 
 func (l *load) inRack(h *host) (n int) {
 	for _, other := range l.on {
@@ -225,7 +229,7 @@ func (b *balancer) full() bool {
 func (b *balancer) target(l *load, from *host) (best *host) {
 	crowds := func(h *host) int { return one(l.inRack(h)-one(from != nil && from.rack == h.rack) > 0) }
 	for _, h := range b.open {
-		if !l.has(h) && h.Room.fits(l.Bytes) && (best == nil || cmp.Or(cmp.Compare(crowds(h), crowds(best)),
+		if l.admits(h) && !l.has(h) && h.Room.fits(l.Bytes) && (best == nil || cmp.Or(cmp.Compare(crowds(h), crowds(best)),
 			cmp.Compare(l.of.replicas[h.index], l.of.replicas[best.index]), cmp.Compare(h.replicas, best.replicas), cmp.Compare(h.bytes, best.bytes)) < 0) {
 			best = h
 		}
@@ -308,7 +312,7 @@ func uneven(more, less int64) bool { return more-less > max(1, (more+less)/40) }
 
 // mayGo reports whether a replica may change its broker for the sake of balance.
 func (l *load) mayGo(from, to *host) bool {
-	return l.Freedom == InSync && !l.has(to) && to.Room.fits(l.Bytes) && (from.rack == to.rack || l.inRack(to) == 0 || l.inRack(from) > 1)
+	return l.Freedom == InSync && l.admits(to) && !l.has(to) && to.Room.fits(l.Bytes) && (from.rack == to.rack || l.inRack(to) == 0 || l.inRack(from) > 1)
 }
 
 // shiftReplica evens out the numbers of replicas. It chooses the topic that is spread worst, and then the size that also evens out the bytes.

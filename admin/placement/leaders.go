@@ -34,7 +34,7 @@ func (b *balancer) handOvers(from *host) []*load {
 			continue
 		}
 		for _, to := range l.on[1:] {
-			if old := best[to.index]; to.Role == Open && (old == nil || l.surplus(l.of.leads, from, to) > old.surplus(old.of.leads, from, to)) {
+			if old := best[to.index]; l.admits(to) && (old == nil || l.surplus(l.of.leads, from, to) > old.surplus(old.of.leads, from, to)) {
 				best[to.index] = l
 			}
 		}
@@ -71,7 +71,7 @@ func (b *balancer) shiftLead(from, to *host) bool {
 // lead that its topic can spare.
 func (b *balancer) shiftTopicLead(l *load, to *host) {
 	from := l.on[0]
-	if l.Freedom != InSync || from.Role != Open || to.Role != Open || l.surplus(l.of.leads, from, to) <= 0 {
+	if l.Freedom != InSync || from.Role != Open || !l.admits(to) || l.surplus(l.of.leads, from, to) <= 0 {
 		return
 	}
 	if from.leads <= to.leads {

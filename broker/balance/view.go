@@ -22,6 +22,7 @@ type view struct {
 	inactive map[int32]time.Time // since when
 	began    map[arrival]time.Time
 	draining []int32
+	barred   []int32 // from tiered partitions
 	grows    map[*metadata.Topic]bool
 	grown    [][16]byte
 
@@ -75,7 +76,7 @@ func (b *Balancer) look() *view {
 	v := &view{
 		Balance: b.Values.Balance(img.BrokerConfigs(""), img.Joined()), img: img, now: now, silent: b.Controller.Silent(), draining: img.Draining(),
 		inactive: map[int32]time.Time{}, grows: map[*metadata.Topic]bool{}, holds: map[int32]bool{}, leaving: map[int32]bool{},
-		began: map[arrival]time.Time{},
+		began: map[arrival]time.Time{}, barred: img.TierBarred(),
 	}
 	var revisions []int64
 	for _, r := range img.Brokers() {
@@ -174,6 +175,13 @@ func (v *view) judgePartitions() {
 	}
 }
 
+func (v *view) barredFrom(p partition) []int32 {
+	if len(v.barred) == 0 || !v.img.Tiered(p.topic) {
+		return nil
+	}
+	return v.barred
+}
+
 func (v *view) factor(p partition) int {
 	if v.grows[p.topic] {
 		return controller.GrownFactor
@@ -210,7 +218,7 @@ func (v *view) cluster(s *sizes, spread bool) placement.Cluster {
 	for p := range v.partitions() {
 		size := s.logs[place{p.topic.Name, p.number}]
 		l := placement.Load{Partition: placement.Partition{Topic: p.topic.Name, Number: p.number, Replicas: p.Replicas}, Bytes: size.now, Factor: v.factor(p)}
-		l.Internal = p.topic.Internal
+		l.Internal, l.Barred = p.topic.Internal, v.barredFrom(p)
 		if spread {
 			l.Bytes = size.peak
 		}
@@ -264,7 +272,7 @@ func (v *view) elections() (moves []controller.Move) {
 		if p.Damaged || p.Reassigning() || p.Leader == metadata.NoLeader {
 			continue
 		}
-		if first := p.Replicas[0]; p.Leader != first && p.inSync(first) && v.img.Healthy(first) && !v.leaving[first] {
+		if first := p.Replicas[0]; p.Leader != first && p.inSync(first) && v.img.Healthy(first) && !v.leaving[first] && !slices.Contains(v.barredFrom(p), first) {
 			moves = append(moves, controller.NewMove(p.topic, p.number, p.Replicas))
 		}
 	}

@@ -27,7 +27,7 @@
 //	meta/mirrors/<name>                     settings of one mirror, as JSON
 //	meta/names/<name with . as _>           prevents two topics with colliding metric names
 //	meta/names/~<name in lower case>        the same for names that differ in case, if a log directory ignores case
-//	meta/nodes/<id>                         what one node can read, and its log directories
+//	meta/nodes/<id>                         what one node can read, its log directories, and its proof of the store
 //	meta/partitions/<topic id>/<partition>  state of one partition; <partition> has ten digits, so that the order is numeric
 //	meta/producer-ids                       the first producer id that no broker has reserved yet
 //	meta/quotas/<hash of the entity>        the client quotas of one entity
@@ -35,6 +35,7 @@
 //	meta/roster                             written with each meta/nodes/<id>, so that one condition covers all nodes
 //	meta/secret                             random text, from which the salts of unknown users are made
 //	meta/skipped                            stands for the revisions that an old copy of the store has lost
+//	meta/tier-identity                      which store is the cluster's
 //	meta/tier-owner                         whether this cluster may change its objects in the bucket
 //	meta/tier/<topic id>/<partition>        what the bucket has of one partition
 //	meta/tokens/<id>                        one delegation token, without its HMAC

@@ -11,7 +11,7 @@ func NamesBroker(key string) bool {
 // give twice.
 func IsIdentity(key string) bool {
 	switch key {
-	case formatKey, clusterIDKey, ProducerIDsKey, SecretKey, rosterKey, tierOwnerKey:
+	case formatKey, clusterIDKey, ProducerIDsKey, SecretKey, rosterKey, tierOwnerKey, tierIdentityKey:
 		return true
 	}
 	return NamesBroker(key) || strings.HasPrefix(key, nodesPrefix) || strings.HasPrefix(key, TierStatePrefix)

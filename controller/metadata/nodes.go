@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"blumfeld/controller/store"
+	"blumfeld/internal/tier"
 )
 
 // Node is what a broker or a controller announces about itself. It is not a part of Broker for two reasons. A node that is only a
@@ -15,6 +16,7 @@ type Node struct {
 	Format      int16                   // the highest format level that the node's program reads
 	Features    map[string]FeatureRange // the levels that the node's program supports
 	Directories []Directory             // the log directories of a broker (KIP-858)
+	Tier        tier.Proof              // see Image.TierProof
 
 	Since       int64 // the store's revision of the first announcement of the node's process
 	ModRevision int64
@@ -69,7 +71,11 @@ func (n Node) encode() []byte {
 		m = appendBool(m, 4, d.IgnoresCase)
 		v = appendBytes(v, 3, appendInt(m, 5, int64(d.MaxName)))
 	}
-	return appendInt(v, 4, n.Since)
+	v = appendInt(v, 4, n.Since)
+	v = appendInt(v, 5, int64(n.Tier.Standing))
+	v = appendString(v, 6, n.Tier.Store)
+	v = appendString(v, 7, n.Tier.Asked)
+	return appendString(v, 8, n.Tier.Address)
 }
 
 // decodeNode decodes an announcement that was written at revision rev. Like the epoch of a broker, Since is stored as 0 at first.
@@ -85,7 +91,10 @@ func decodeNode(v []byte, rev int64) (Node, error) {
 	directories := each(&n.Directories, func(d *Directory) into {
 		return into{1: &d.ID, 2: &d.Stamp, 3: &d.Away, 4: &d.IgnoresCase, 5: &d.MaxName}
 	})
-	err := decode(v, into{1: small(&n.Format), 2: feature, 3: directories, 4: &n.Since})
+	err := decode(v, into{
+		1: small(&n.Format), 2: feature, 3: directories, 4: &n.Since,
+		5: small(&n.Tier.Standing), 6: &n.Tier.Store, 7: &n.Tier.Asked, 8: &n.Tier.Address,
+	})
 	return n, err
 }
 

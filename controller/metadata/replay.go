@@ -157,6 +157,8 @@ func (e *imageEdit) apply(ev store.Event) {
 		e.next.lastMember = decodeLastMember(ev.KV)
 	case key == tierOwnerKey:
 		err = e.tierOwner(ev)
+	case key == tierIdentityKey:
+		err = e.tierIdentity(ev)
 	case key == SecretKey:
 		e.next.secret = string(ev.Value)
 	case key == skippedKey:

@@ -33,6 +33,9 @@ type tiers struct {
 	pointers shardedMap[tierKey, *tierRecord]
 	counts   shardedMap[[16]byte, int] // of each topic's pointers
 	owner    tier.Owner
+
+	identity    tier.Identity
+	identityRev int64
 }
 
 // Tier returns the pointer of a partition, which is zero if it has none.

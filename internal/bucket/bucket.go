@@ -11,6 +11,8 @@ import (
 var (
 	// ErrNotFound means that the store works, and lacks the object. A missing bucket or folder is another error.
 	ErrNotFound = errors.New("the object does not exist")
+	// ErrNoStore means that there is no store at the address, such as a mount point without its mount.
+	ErrNoStore = errors.New("the store is not there")
 	// ErrDamaged means that an object is not as it was written.
 	ErrDamaged = errors.New("the object is damaged")
 )

@@ -3,6 +3,7 @@
 //
 // # Objects
 //
+//	CLUSTER/identity/OBJECT                            see [Identity]
 //	CLUSTER/owners/GENERATION                          written by a take-over
 //	CLUSTER/topics/ID/PARTITION/manifests/STAMP.json   a [Manifest]
 //	CLUSTER/topics/ID/PARTITION/STAMP.page             entries that have moved out of a manifest
@@ -19,7 +20,8 @@
 //  4. It moves the pointer, if this and the leader epoch are unchanged.
 //  5. Now each object with a lower stamp that the manifest does not name is garbage for ever. Manifests are deleted first, so a manifest
 //     that exists and was committed is complete.
-//  6. The leader may raise the start of its local log up to the pointer's end. Followers only follow this start.
+//  6. The leader may raise the start of its local log up to the pointer's end, if each replica has a [Proof] that it reads this
+//     store. Followers only follow this start.
 //
 // No step needs a conditional write in the bucket, which some stores ignore.
 package tier

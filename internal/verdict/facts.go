@@ -41,7 +41,6 @@ type Report struct {
 	Readiness
 	ClusterID  string
 	Digest     uint64       // of its topics, leaders and replicas
-	Tier       uint32       `json:",omitempty"` // a digest of its --tier
 	Controller int32        // the active one; -1: it knows none
 	Leaderless []Leaderless // the partitions of its replicas
 	Verdict                 // on the broker's own parts

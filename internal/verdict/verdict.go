@@ -70,7 +70,6 @@ func Judge(f Facts, now time.Time) Verdict {
 	j.controllers()
 	j.dirs()
 	j.strays()
-	j.tiers()
 	for _, n := range j.Nodes {
 		j.Problems.merge(j.Reports[n.ID].Problems)
 		j.Notes.merge(j.Reports[n.ID].Notes)

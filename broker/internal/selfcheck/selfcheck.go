@@ -6,10 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"hash/fnv"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -84,7 +82,7 @@ func (b *Broker) report(sees Sees) verdict.Report {
 			}
 		}
 	}
-	r.Digest, r.Tier = digest.Sum64(), crc32.ChecksumIEEE([]byte(strings.TrimRight(config.Tier.Of(b.Values(image)), "/")))
+	r.Digest = digest.Sum64()
 	r.Problems.Add("log_offline", fmt.Sprintf("broker %d leads, but cannot use the log", r.Node), failed,
 		"See the broker's log, repair the files, and restart the broker.", verdict.Repair(r.Node), verdict.Restart(r.Node))
 	for _, check := range b.Checks {

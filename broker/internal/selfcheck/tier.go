@@ -16,6 +16,7 @@ import (
 	"blumfeld/internal/private"
 	"blumfeld/internal/sorts"
 	"blumfeld/internal/tier"
+	"blumfeld/internal/tier/identity"
 	"blumfeld/internal/tier/keeper"
 	"blumfeld/internal/tier/reader"
 	"blumfeld/internal/verdict"
@@ -30,6 +31,7 @@ type Tier struct {
 	Node    int32
 	Values  config.Values
 	Image   func() *metadata.Image
+	Prover  *identity.Prover
 	Keeper  *keeper.Keeper
 	Reader  *reader.Reader
 	Steward *steward.Steward
@@ -59,10 +61,10 @@ func (t Tier) Describe(_ context.Context, c private.Call, rights private.Rights)
 // AddFindings is an element of Broker.Checks.
 func (t Tier) AddFindings(v *verdict.Verdict, sees Sees) {
 	image := t.Image()
-	if config.Tier.Of(t.Values) == "" {
-		t.checkNeed(v, image, sees)
+	if !t.checkStore(v, image, sees) {
 		return
 	}
+	t.noteSetUp(v, image, sees)
 	if config.TierReadOnly.Of(t.Values) {
 		v.Notes.Add("tier_read_only", "only reads the bucket", t.me(), "New records stay on the disk, because it has "+config.TierReadOnly.Name()+".")
 	} else if image.TierOwner().ReadOnly {
@@ -83,17 +85,6 @@ func (t Tier) me() []string { return []string{fmt.Sprint("broker ", t.Node)} }
 
 func (t Tier) place(topic string, partition int32) string {
 	return fmt.Sprintf("%s-%d on broker %d", topic, partition, t.Node)
-}
-
-// checkNeed judges a broker without a tier. A move can give it any partition.
-func (t Tier) checkNeed(v *verdict.Verdict, image *metadata.Image, sees Sees) {
-	for topic := range image.Topics() {
-		if image.Tiered(topic) && config.TopicRemoteStorageEnable.Of(t.Values, topic.Configs) && sees(topic.Name) {
-			v.Problems.Add("tier_missing", "topics are tiered, but there is no --tier on", t.me(),
-				"It can neither upload nor read old records. Restart it with the cluster's --tier.", verdict.Restart(t.Node))
-			return
-		}
-	}
 }
 
 // failures are things that fail in the same way. The error of the oldest stands for all.

@@ -324,39 +324,6 @@ func TestObjectsOfADeletedTopicGoAfterAKill(t *testing.T) {
 	})
 }
 
-func TestBrokerWithoutTheClustersTier(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := newArchive(newNodes(t)).start("local.retention.ms=1000", 1, 2, 3)
-		c.write(10)
-		c.awaitRemote()
-		n := c.node[0]
-		properties, adjust := n.properties, n.adjust
-		lead := func() {
-			c.Stopped(0).End()
-			c.AwaitInSync(c.Admin, topic)
-			c.do("cluster elect")
-			c.write(10)
-		}
-		n.properties, n.adjust = properties[1:], nil
-		lead()
-		c.awaitStatus("tier_missing", "broker 1")
-
-		other := new(buckettest.Mem)
-		n.properties, n.adjust = append(slices.Clone(properties), "blumfeld.tier=file:///other"), func(b *broker.Config) { b.Bucket = other }
-		lead()
-		c.awaitStatus("tier_damaged", "check --tier", "tier_differs")
-		if keys := other.Keys(c.stored().ClusterID() + "/topics/"); len(keys) > 0 {
-			t.Errorf("the wrong bucket has got %v", keys)
-		}
-
-		n.properties, n.adjust = properties, adjust
-		lead()
-		c.awaitRemote()
-		c.awaitStatus("")
-		c.wantFrom(0)
-	})
-}
-
 func TestClusterWithoutUploadsNoticesTakeOver(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := singleArchive(t, "local.retention.ms=1000")

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"blumfeld/internal/atomicfile"
+	"blumfeld/internal/bucket"
 )
 
 const (
@@ -82,7 +83,7 @@ func call[T any](ctx context.Context, s *Store, key string, do func(*os.Root) (T
 	}
 }
 
-var errNoRoot = errors.New("the folder of --tier is missing or empty: mount the same one on every broker")
+var errNoRoot = fmt.Errorf("%w: the folder of --tier is missing or empty: mount the same one on every broker", bucket.ErrNoStore)
 
 // open returns the root. A call that has it stays on this file system, even if that is unmounted meanwhile.
 func (s *Store) open() (*os.Root, error) {

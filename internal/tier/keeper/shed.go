@@ -7,7 +7,7 @@ func (k *Keeper) Shed(p *replica.Partition, offset int64) bool {
 	k.mu.Lock()
 	t := k.terms[p]
 	k.mu.Unlock()
-	if t == nil || !t.adopted.Load() {
+	if t == nil || !t.adopted.Load() || !t.shared() {
 		return false
 	}
 	if at := p.Tier(); !at.HasRecords() || offset > at.End || p.CheckLeader(t.epoch) != nil {

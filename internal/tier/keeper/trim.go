@@ -52,7 +52,7 @@ func (t *term) trim(ctx context.Context) error {
 	if err := t.DeleteRecords(ctx, t.p, t.epoch, start); err != nil {
 		return err
 	}
-	if uploaded := min(v.at.End, v.LastStable); adopted && v.at.Live() && v.policy.uploads() {
+	if uploaded := min(v.at.End, v.LastStable); adopted && v.at.Live() && v.policy.uploads() && t.shared() {
 		if start = max(start, v.policy.Local.end(v.local, uploaded, v.now)); v.full {
 			start = max(start, uploaded)
 		}
@@ -67,6 +67,13 @@ func (t *term) trim(ctx context.Context) error {
 		return err
 	}
 	return t.noteCold(ctx, v, start)
+}
+
+// shared reports whether each broker that can lead the partition would find its uploads.
+func (t *term) shared() bool {
+	image := t.o.Controller.Image()
+	topic, ok := image.TopicByID(t.p.TopicID())
+	return ok && int(t.p.ID()) < len(topic.Partitions) && len(image.TierUnproved(topic.Partitions[t.p.ID()].Replicas)) == 0
 }
 
 // noteCold records the times of the records that have left the disk.

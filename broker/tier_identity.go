@@ -1,0 +1,31 @@
+package broker
+
+import (
+	"fmt"
+	"hash/fnv"
+	"time"
+
+	"blumfeld/broker/config"
+	"blumfeld/broker/settings"
+	"blumfeld/internal/tier/identity"
+)
+
+// addProver opens the store, and puts the proof of its identity before all other work with it.
+func (n *node) addProver() {
+	v := n.Values
+	o := identity.Options{
+		NodeID: settings.NodeID(v), Controller: n.controller, Bucket: n.openOwnBucket(), ReadOnly: config.TierReadOnly.Of(v),
+		Interval: config.Millis(config.RemoteLogManagerTaskIntervalMs.Of(v)), Patience: 10 * time.Second, Now: n.Now, Logger: n.Logger,
+	}
+	if n.hasBucket() {
+		digest := fnv.New64a()
+		fmt.Fprintln(digest, config.Tier.Of(v), config.TierEndpoint.Of(v))
+		o.Address = fmt.Sprintf("%x", digest.Sum64())
+	}
+	if dir := v.DirWithTier(); dir != "" {
+		n.Logger.Warn("--tier is inside a log directory, so it frees no space and is lost with that disk", "dir", dir)
+	}
+	n.prover = identity.New(o)
+	n.parts.push(n.prover.Stop)
+	n.bucket = n.prover.Guard()
+}

@@ -1,0 +1,198 @@
+// Package identity owns a broker's proof that its store is the cluster's. It must not know logs, requests, or what the proof is used for.
+//
+//  1. The first broker writes an object, and names it in the metadata: that is the [tier.Identity].
+//  2. Each other broker reads the object, and asks for a new one.
+//  3. A broker with a proof writes the new one. Whoever reads that too shares the store, and not a copy of it.
+//
+// If no running broker has a proof, one whose store has the cluster's records begins again at step 1. So the identity also comes about after an
+// update, a restore, or the loss of its object.
+//
+// Only run.go has timers and goroutines, so that the simulation can call [Prover.Step] itself.
+package identity
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"blumfeld/controller"
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/bucket"
+	"blumfeld/internal/tier"
+)
+
+// Options configures a Prover.
+type Options struct {
+	NodeID     int32
+	Controller *controller.Controller
+	Bucket     bucket.Store
+	Address    string        // see tier.Proof; "" if the broker has no store
+	ReadOnly   bool          // this broker must not change the bucket, whatever the metadata says
+	Interval   time.Duration // between two reads of the same object
+	Patience   time.Duration // a write waits so long for the proof
+	Now        func() time.Time
+	Logger     *slog.Logger
+}
+
+// Prover serves one broker.
+type Prover struct {
+	o Options
+	runner
+
+	mu      sync.Mutex
+	wanted  bool          // a write has asked for the proof
+	looked  bool          // this process has tried to read the identity, or has written it
+	err     error         // of the last step
+	stepped chan struct{} // closed by the next step
+}
+
+// New returns a prover, which does nothing until [Prover.Apply] or [Prover.Step].
+func New(o Options) *Prover {
+	return &Prover{o: o, runner: runner{poked: make(chan struct{}, 1)}, stepped: make(chan struct{})}
+}
+
+// ErrOtherStore means that the store works, but is not the cluster's.
+var ErrOtherStore = errors.New("the store of this broker lacks what the cluster has written")
+
+// Step reads the identity, tells the cluster the result, and writes a new object if one is needed. Calls must not overlap.
+func (p *Prover) Step(ctx context.Context) error {
+	looked, err := p.step(ctx)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.looked, p.err = p.looked || looked, err
+	close(p.stepped)
+	p.stepped = make(chan struct{})
+	return err
+}
+
+// Err returns the error of the last step.
+func (p *Prover) Err() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.err
+}
+
+func (p *Prover) step(ctx context.Context) (looked bool, err error) {
+	image := p.o.Controller.Image()
+	id := image.TierIdentity()
+	if id.Store == "" {
+		if !p.needed(image) {
+			return false, nil
+		}
+		return true, p.begin(ctx, image, tier.Missing)
+	}
+	sight, readErr := p.read(ctx, image.ClusterID(), id)
+	if ctx.Err() != nil {
+		return false, ctx.Err()
+	}
+	before := image.TierProof(p.o.NodeID)
+	proof := before.Next(id, p.o.Address, sight)
+	if proof != before {
+		if image, err = p.o.Controller.ProveTier(ctx, id, id, proof); err != nil || image.TierIdentity() != id {
+			return false, err
+		}
+		if proof.Standing == tier.Lacks && p.o.Address != "" {
+			p.o.Logger.Warn("this broker cannot read the cluster's tiered storage, so other brokers lead the tiered partitions where they can", "err", readErr)
+		}
+	}
+	switch {
+	case sight == tier.Unread || p.o.Address == "":
+	case proof.Standing == tier.Shares:
+		if anyBroker(image, func(_ metadata.Broker, of tier.Proof) bool { return of.Standing == tier.Asking && of.Asked == id.Object }) {
+			return true, p.write(ctx, image, id.Store)
+		}
+	case !anyBroker(image, func(b metadata.Broker, of tier.Proof) bool { return of.Standing == tier.Shares && !b.Fenced }):
+		return true, p.begin(ctx, image, sight)
+	}
+	return true, readErr
+}
+
+// needed reports whether the cluster should get an identity. A new machine that is started before `recover` must leave nothing in the bucket.
+func (p *Prover) needed(image *metadata.Image) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.o.Address != "" && (p.wanted || image.TopicCount() > 0 && image.Format() >= metadata.Format5)
+}
+
+func anyBroker(image *metadata.Image, is func(metadata.Broker, tier.Proof) bool) bool {
+	return slices.ContainsFunc(image.Brokers(), func(b metadata.Broker) bool { return is(b, image.TierProof(b.ID)) })
+}
+
+func (p *Prover) read(ctx context.Context, cluster string, id tier.Identity) (tier.Sight, error) {
+	if p.o.Address == "" {
+		return tier.Missing, nil
+	}
+	key := tier.IdentityKey(cluster, id.Object)
+	switch err := tier.ReadJSON(ctx, p.o.Bucket, key, new(string)); {
+	case err == nil:
+		return tier.Found, nil
+	case errors.Is(err, bucket.ErrNoStore):
+		return tier.Missing, err
+	case errors.Is(err, bucket.ErrNotFound) || errors.Is(err, bucket.ErrDamaged):
+		return tier.Missing, fmt.Errorf("%w, such as %s", ErrOtherStore, key)
+	default:
+		return tier.Unread, err
+	}
+}
+
+// begin makes this broker's store the cluster's. One that lacks the identity must show the cluster's records instead.
+func (p *Prover) begin(ctx context.Context, image *metadata.Image, sight tier.Sight) error {
+	if sight == tier.Found {
+		return p.write(ctx, image, "")
+	}
+	uploads := newestUploads(image)
+	if len(uploads) == 0 && image.TierShared() { // the broker with the proof is only down
+		return ErrOtherStore
+	}
+	for _, u := range uploads {
+		// The metadata can be older than the bucket, and then a later manifest has replaced the pointer's.
+		if stamps, err := u.folder.Manifests(ctx, p.o.Bucket); err != nil {
+			return err
+		} else if len(stamps) > 0 && stamps[len(stamps)-1].Compare(u.Stamp) >= 0 {
+			return p.write(ctx, image, "")
+		}
+	}
+	if len(uploads) > 0 {
+		return fmt.Errorf("%w, such as %s", ErrOtherStore, uploads[0].folder.Key(uploads[0].Stamp, tier.KindManifest))
+	}
+	return p.write(ctx, image, "")
+}
+
+type upload struct {
+	tier.Pointer
+	folder tier.Folder
+}
+
+// newestUploads returns few pointers, because an old copy of the store has the older ones. It returns more than one, because one can be lost.
+func newestUploads(image *metadata.Image) (all []upload) {
+	for t := range image.Topics() {
+		for n := range int32(len(t.Partitions)) {
+			if at := image.Tier(t.ID, n); at.HasRecords() {
+				all = append(all, upload{at, tier.FolderOf(image.ClusterID(), image.Edition(t.ID, n).String(), n)})
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b upload) int { return cmp.Compare(b.Complete, a.Complete) })
+	return all[:min(len(all), 3)]
+}
+
+// write gives the identity a new object. Without the name of a store, it begins a new identity.
+func (p *Prover) write(ctx context.Context, image *metadata.Image, store string) error {
+	owner := image.TierOwner()
+	owner.ReadOnly = owner.ReadOnly || p.o.ReadOnly
+	if err := owner.Check(ctx, p.o.Bucket, image.ClusterID()); err != nil {
+		return err
+	}
+	object := fmt.Sprintf("%d-%d-%d", p.o.Now().UnixMilli(), p.o.NodeID, image.Revision())
+	next := tier.Identity{Store: cmp.Or(store, object), Object: object}
+	if err := tier.WriteJSON(ctx, p.o.Bucket, tier.IdentityKey(image.ClusterID(), object), next.Store); err != nil {
+		return err
+	}
+	_, err := p.o.Controller.ProveTier(ctx, image.TierIdentity(), next, tier.Proof{Standing: tier.Shares, Store: next.Store, Address: p.o.Address})
+	return err
+}

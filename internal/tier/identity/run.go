@@ -1,0 +1,88 @@
+package identity
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/background"
+	"blumfeld/internal/backoff"
+	"blumfeld/internal/tier"
+)
+
+// runner calls Step. Only Apply and Stop use its fields, except for `poked`.
+type runner struct {
+	poked chan struct{}
+	stop  func()
+	seen  []any // what the steps depend on
+}
+
+// Apply follows the images.
+func (p *Prover) Apply(image *metadata.Image) {
+	if p.o.Address == "" && image.TierIdentity().Store == "" {
+		return
+	}
+	seen := []any{image.TierIdentity(), image.TierOwner(), p.needed(image)}
+	for _, b := range image.Brokers() {
+		seen = append(seen, b.Fenced, image.TierProof(b.ID))
+	}
+	if slices.Equal(seen, p.seen) {
+		return
+	}
+	if p.seen = seen; p.stop == nil {
+		p.stop = background.Go(p.run)
+	} else {
+		p.poke()
+	}
+}
+
+func (p *Prover) poke() {
+	select {
+	case p.poked <- struct{}{}:
+	default:
+	}
+}
+
+// Stop ends all work and waits for it. Apply must not be called any more.
+func (p *Prover) Stop() {
+	if p.stop != nil {
+		p.stop()
+	}
+}
+
+func (p *Prover) run(ctx context.Context) {
+	retries := backoff.Backoff{Min: min(time.Second, p.o.Interval), Max: p.o.Interval}
+	for ctx.Err() == nil {
+		pause := p.o.Interval
+		if err := p.Step(ctx); err != nil && !errors.Is(err, tier.ErrReadOnly) {
+			pause = retries.Next()
+		} else {
+			retries.Reset()
+		}
+		select {
+		case <-time.After(pause):
+		case <-p.poked:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// awaitProof is refusal after Options.Patience at most.
+func (p *Prover) awaitProof(ctx context.Context) error {
+	stepped, err := p.refusal()
+	if err != errUnproved || p.o.Patience == 0 {
+		return err
+	}
+	for timeout := time.After(p.o.Patience); err == errUnproved; stepped, err = p.refusal() {
+		select {
+		case <-stepped:
+		case <-timeout:
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return err
+}
