@@ -51,6 +51,9 @@ func hostile(rng *rand.Rand) Cluster {
 		if rng.IntN(8) == 0 {
 			c.Loads[i].Freedom, c.Loads[i].Factor = Freedom(rng.IntN(3)), 3*rng.IntN(2)
 		}
+		if rng.IntN(4) == 0 {
+			c.Loads[i].Barred = []int32{int32(1 + rng.IntN(len(c.Hosts)))}
+		}
 	}
 	return c
 }
@@ -74,7 +77,7 @@ func after(t *testing.T, c Cluster, plan []Partition) (_ Cluster, copies int) {
 			switch h := &c.Hosts[i]; one(slices.Contains(p.Replicas, h.ID)) - one(slices.Contains(l.Replicas, h.ID)) {
 			case 1:
 				copies, h.Room.Bytes, taken[h.ID] = copies+1, h.Room.Bytes-l.Bytes, taken[h.ID]+l.Bytes
-				if h.Role != Open || c.Batch && taken[h.ID] > room[i].Room.Bytes {
+				if h.Role != Open || slices.Contains(l.Barred, h.ID) || c.Batch && taken[h.ID] > room[i].Room.Bytes {
 					t.Fatalf("%+v gets %+v", room[i], *l)
 				}
 			case -1:
@@ -231,7 +234,7 @@ func TestNewBrokersGetTheirShare(t *testing.T) {
 
 func TestRequiredMoves(t *testing.T) {
 	load := func(n int32, bytes int64, factor int, f Freedom, replicas ...int32) Load {
-		return Load{Partition{"t", n, replicas}, bytes, factor, f, false}
+		return Load{Partition{"t", n, replicas}, bytes, factor, f, false, nil}
 	}
 	open, leaving := func(id int32, rack string) Host { return Host{id, rack, Open, roomy} }, Host{ID: 9, Rack: "a", Role: Leaving}
 	for name, tt := range map[string]struct {

@@ -37,6 +37,7 @@ const (
 	StoreSlow  Fault = "store-slow"
 	StoreFull  Fault = "store-full"
 	StoreFlaky Fault = "store-flaky" // calls fail, and writes take effect at once, much later, or never
+	OtherStore Fault = "other-store" // a broker runs with an empty store or a copy
 	SwitchOff  Fault = "switch-off"  // the user switches the tier off, with deletion, and on again
 	Unclean    Fault = "unclean"     // the user elects a replica that lacks records
 	Restore    Fault = "restore"     // the metadata is replaced by a backup, with or without a take-over
@@ -56,7 +57,7 @@ func (o Options) faults() []Fault {
 	if !o.Tiered {
 		return Faults()
 	}
-	return append(Faults(), StoreDown, StoreSlow, StoreFull, StoreFlaky, StoreFlaky, SwitchOff, Unclean, Unclean, Restore, RollBack, AllDisks)
+	return append(Faults(), StoreDown, StoreSlow, StoreFull, StoreFlaky, StoreFlaky, OtherStore, SwitchOff, Unclean, Unclean, Restore, RollBack, AllDisks)
 }
 
 // disturb causes one fault after the other until the time `faultsUntil`.
@@ -155,6 +156,8 @@ func (c *cluster) cause(kind Fault, n *node) {
 		c.deleteTopic(p)
 	case StoreDown, StoreSlow, StoreFull, StoreFlaky:
 		c.disturbStore(kind, n, 3*duration)
+	case OtherStore:
+		c.misplace(n, 3*duration)
 	case SwitchOff:
 		c.tiering.on = false
 		c.after(min(duration, c.faultsUntil-c.now), func() { c.tiering.on = true })

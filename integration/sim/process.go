@@ -15,7 +15,9 @@ import (
 	"blumfeld/broker/throttle"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/bucket/buckettest"
 	"blumfeld/internal/sickness"
+	"blumfeld/internal/tier/identity"
 	"blumfeld/logstore"
 	"blumfeld/logstore/vfs"
 )
@@ -39,10 +41,13 @@ type node struct {
 	copy     *vfs.Mem        // the disk at an earlier time
 	ends     map[place]int64 // the end of each log at the end of the last process
 	outage   outage
+
+	otherStore *buckettest.Mem // nil while it has the cluster's
 }
 
 // process is a run of a broker. It has the real parts of a broker, connected as in package broker.
 type process struct {
+	prover  *identity.Prover // nil without a tier
 	c       *cluster
 	node    *node
 	hung    time.Duration // it does nothing before this time

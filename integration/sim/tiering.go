@@ -80,7 +80,8 @@ func (c *cluster) recordTime() time.Time { return time.Unix(1_700_000_000, 0).Ad
 // readTier gives the partitions of a process their pointers and a reader.
 func (p *process) readTier(o *replica.SetOptions) {
 	o.Newest = func() (*metadata.Image, <-chan struct{}) { return p.images.Image(), nil }
-	o.Remote = remote.New(remote.Options{Bucket: p.connectBucket(), Now: p.now, Logger: o.Logger, Start: func(download func()) {
+	p.prover = p.newProver(o.Logger)
+	o.Remote = remote.New(remote.Options{Bucket: p.prover.Guard(), Now: p.now, Logger: o.Logger, Start: func(download func()) {
 		p.after(0, func() {
 			p.start(0, func(context.Context) {
 				download()
@@ -92,7 +93,7 @@ func (p *process) readTier(o *replica.SetOptions) {
 
 // keepTier runs the keeper and the janitor of a process.
 func (p *process) keepTier(logger *slog.Logger) {
-	c, t, b := p.c, p.c.tiering, p.connectBucket()
+	c, t, b := p.c, p.c.tiering, p.prover.Guard()
 	k := keeper.New(keeper.Options{
 		NodeID: p.node.id, BrokerEpoch: func() int64 { return p.epoch }, Set: p.set, Controller: p.controller, Bucket: b,
 		Policy: func(_ *metadata.Image, topic *metadata.Topic) keeper.Policy {
@@ -126,6 +127,7 @@ func (p *process) keepTier(logger *slog.Logger) {
 			delete(busy, name)
 		})
 	}
+	p.every(t.interval/2, func() { job("prove its store", p.prover.Step) })
 	p.every(t.interval, func() {
 		for _, h := range p.hosted() {
 			if s := h.State(); s.Leader == p.node.id {
@@ -223,6 +225,9 @@ func (c *cluster) tierSettled() error {
 		for key := range h.named {
 			named[key] = true
 		}
+	}
+	if err := c.allProved(); err != nil {
+		return err
 	}
 	for _, folder := range t.unknown {
 		t.bucket.Remove(t.bucket.Keys(folder)...) // by the user

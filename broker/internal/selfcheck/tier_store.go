@@ -22,24 +22,22 @@ func (t Tier) tieredTopics(image *metadata.Image, sees Sees) bool {
 	return false
 }
 
-// checkStore reports whether this broker has a store that can be the cluster's. Without tiered topics, only the snapshots suffer if not.
+// checkStore reports whether this broker has a store that can be the cluster's.
 func (t Tier) checkStore(v *verdict.Verdict, image *metadata.Image, sees Sees) bool {
-	const effect = "It gets no new tiered replica, and leads one only if no other broker can. The partitions that it has keep all records on the disks. "
-	list, lacks := &v.Notes, image.LacksTier(t.Node)
-	needed := t.tieredTopics(image, sees)
-	if needed {
-		list = &v.Problems
-	}
-	switch {
+	const effect = "It uploads nothing, gets no new tiered replica, and leads one only if no other broker can. Its partitions keep all records on the disks. "
+	switch lacks := image.LacksTier(t.Node); {
 	case config.Tier.Of(t.Values) == "":
-		if needed || lacks {
-			list.Add("tier_missing", "the cluster has tiered storage, but there is no --tier on", t.me(),
-				effect+"Restart it with the cluster's --tier.", verdict.Restart(t.Node))
+		list := &v.Notes // the user may be giving the store up, one broker after the other
+		if t.tieredTopics(image, sees) {
+			list = &v.Problems
+		} else if !lacks {
+			return false
 		}
+		list.Add("tier_missing", "the cluster has tiered storage, but there is no --tier on", t.me(), effect+"Restart it with the cluster's --tier.", verdict.Restart(t.Node))
 		return false
 	case lacks:
 		sharing := image.Brokers()[slices.IndexFunc(image.Brokers(), func(b metadata.Broker) bool { return image.SharesTier(b.ID) })]
-		list.Add("tier_differs", "the cluster's tiered storage is not read by", t.me(), fmt.Sprintf("The error is: %v. %s"+
+		v.Problems.Add("tier_differs", "the cluster's tiered storage is not read by", t.me(), fmt.Sprintf("The error is: %v. %s"+
 			"Give it the store of broker %d, and not a copy: a folder must be the same shared folder on all machines.",
 			cmp.Or(t.Prover.Err(), identity.ErrOtherStore), effect, sharing.ID), verdict.Restart(t.Node))
 		return false
