@@ -209,10 +209,10 @@ func (h *heir) wantShared(want ...string) {
 	}
 }
 
-// forbidWrites fails the test if this cluster changes an object with this text in its key.
-func (h *heir) forbidWrites(text string) {
+// forbidWrites fails the test if this cluster changes an object with one of these texts in its key.
+func (h *heir) forbidWrites(texts ...string) {
 	h.objects.Before(func(_ context.Context, c buckettest.Call) error {
-		if c.Land != nil && strings.Contains(c.Key, text) {
+		if c.Land != nil && slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(c.Key, text) }) {
 			h.T.Errorf("unwanted %s of %s", c.Op, c.Key)
 		}
 		return nil
@@ -420,7 +420,7 @@ func TestComebackAfterRecoverWithoutTheBucket(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		h := firstHeir(t, 1)
 		h.die()
-		h.forbidWrites("")
+		h.forbidWrites("/state/", "/topics/", "/deleted/", "/owners/") // an object of the identity replaces nothing
 		properties := h.node[0].properties
 		h.node[0].properties = slices.DeleteFunc(slices.Clone(properties), func(p string) bool { return strings.HasPrefix(p, "blumfeld.tier=") })
 		h.rebuild("")
