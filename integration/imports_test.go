@@ -46,7 +46,7 @@ var allowed = map[string][]string{
 	"internal/bucket":          {},
 	"internal/sorts":           {},
 	"internal/bucket/folder":   {"internal/atomicfile", "internal/bucket"},
-	"internal/bucket/s3":       {"internal/bucket"},
+	"internal/bucket/s3":       {"internal/bucket", "internal/textfile"},
 	"internal/mirror":          {"security/acl"},
 	"internal/clientconfig":    {"broker/config", "security/certs"},
 	"internal/mirror/source":   {"broker/config", "broker/network", "internal/clientconfig", "internal/mirror", "protocol", "security/certs", "security/jaas", "security/login", "security/oauth", "security/sasl"},
