@@ -80,6 +80,7 @@ func (j *cleaning) compact(dirty, all *compact.Txns) error {
 		Map: m, Txns: all, Producers: j.l.activeProducers(),
 		Now: j.l.dir.nowMs(), DeleteRetentionMs: j.cfg.DeleteRetentionMs,
 	}
+	r.Delay = r.Now - min(r.Now, j.l.Removable().Horizon)
 	at := 0
 	for _, n := range compact.Group(sizes, j.plan.Limit, int64(j.cfg.SegmentBytes), int64(j.cfg.SegmentIndexBytes)) {
 		if err := j.rewrite(at, n, r); err != nil {

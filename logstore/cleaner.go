@@ -182,7 +182,7 @@ func (l *Log) stopCleaning() {
 // nextCleaning is cleanPlan for any log. It wakes the log only if its record lacks a time that decides.
 func (l *Log) nextCleaning() (compact.Plan, error) {
 	if !l.hold() {
-		o, list := l.Offsets(), l.dir.record(l.tp).Layout.Unpack().Segments
+		o, list := l.removalOffsets(), l.dir.record(l.tp).Layout.Unpack().Segments
 		state := compact.State{
 			LogStart: o.LogStart, LastStable: o.LastStable, LogEnd: o.LogEnd, CleanedTo: l.cleanedTo.Load(),
 			FirstTime:   func(i int) (int64, error) { return recordedTime(list[i].FirstTime) },
@@ -207,7 +207,7 @@ func (l *Log) nextCleaning() (compact.Plan, error) {
 func (l *Log) cleanPlan() (compact.Plan, []source, error) {
 	cfg := l.cfg.Load()
 	segments := *l.segments.Load()
-	o := l.Offsets()
+	o := l.removalOffsets()
 	state := compact.State{
 		LogStart: o.LogStart, LastStable: o.LastStable, LogEnd: o.LogEnd, CleanedTo: l.cleanedTo.Load(),
 		Segments:    make([]compact.Segment, len(segments)),

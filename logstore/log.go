@@ -26,6 +26,7 @@ type Log struct {
 	topicID       [16]byte
 	path          string
 	cfg           atomic.Pointer[Config]
+	removable     atomic.Pointer[Removable] // nil: no limit
 	epochs        epoch.Cache
 	purge         purgeState
 	cleanMu       sync.Mutex                         // held by a cleaning; taken before flushMu

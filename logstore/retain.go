@@ -35,7 +35,7 @@ func (l *Log) Retain(now int64) (deletedSegments int, err error) {
 
 // dueSegments returns how many segments Retain deletes. It wakes no log.
 func (l *Log) dueSegments(now int64) (int, error) {
-	rule := l.cfg.Load().retention(l.Offsets(), l.Size(), now)
+	rule := l.cfg.Load().retention(l.removalOffsets(), l.Size(), now)
 	if !l.hold() {
 		list := l.dir.record(l.tp).Layout.Unpack().Segments
 		return rule.segments(list, func(i int) (int64, error) { return recordedTime(list[i].LargestTime) })

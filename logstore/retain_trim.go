@@ -82,7 +82,7 @@ func (l *Log) beginTrim(now, maxCopy int64) (trim, error) {
 		return trim{}, err
 	}
 	defer h.release()
-	hw := l.highWatermark.Load()
+	hw := l.removalOffsets().HighWatermark
 	committed, err := s.findPosition(h, hw, size)
 	if err != nil {
 		return trim{}, err

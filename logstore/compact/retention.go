@@ -22,6 +22,8 @@ type Retention struct {
 	// begins with the first cleaning that keeps it. For a marker the time begins with the first cleaning that finds no
 	// records of the marker's transaction.
 	DeleteRetentionMs int64
+	// Delay is how long tombstones and markers stay after their delete horizon, in ms.
+	Delay int64
 	// Held reports whether the tombstone or marker at an offset must stay although its time is over. It can be nil.
 	Held func(offset int64) bool
 
@@ -46,7 +48,7 @@ func (r *Retention) Filter(b batch.Batch, end bool) (f batch.Filter, ok bool, er
 		}
 		f.Marker = r.Txns.AddMarker(b, kind, empty)
 		horizon, has := b.DeleteHorizon()
-		discard = f.Marker && has && horizon <= r.Now && r.purge(b.LastOffset())
+		discard = f.Marker && has && horizon <= r.Now-r.Delay && r.purge(b.LastOffset())
 	} else {
 		discard = r.Txns.AddData(b)
 	}
@@ -60,7 +62,7 @@ func (r *Retention) Filter(b batch.Batch, end bool) (f batch.Filter, ok bool, er
 		f.Keep = func(batch.Record) bool { return true }
 	default:
 		horizon, has := b.DeleteHorizon()
-		over := has && r.Now >= horizon
+		over := has && horizon <= r.Now-r.Delay
 		f.Keep = func(rec batch.Record) bool { return r.keep(rec, over) }
 	}
 	return f, true, nil
