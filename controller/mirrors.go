@@ -106,7 +106,7 @@ func (c *Controller) NewCopy(p metadata.PartitionState, mirror string, ownID boo
 		began = max(began, p.Copy.Began+1)
 	}
 	p.History = max(p.History+1, c.opts.Now().UnixMicro())
-	p.Copy = &metadata.Copy{Mirror: mirror, Began: began, OwnID: ownID, Uncleared: p.Replicas, FreshAt: c.opts.Now().UnixMilli()}
+	p.Copy = &metadata.Copy{Mirror: mirror, Began: began, OwnID: ownID, Uncleared: p.Replicas, FreshAt: c.opts.Now().UnixMilli(), FirstPass: true}
 	return p
 }
 

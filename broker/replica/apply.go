@@ -175,6 +175,7 @@ func (s *Set) openOne(o opening) {
 	if err == nil {
 		p = o.h.newPartition(o.partition, log, o.settings.MinInsyncReplicas)
 		p.history = o.topic.Partitions[o.partition].History
+		p.limitRemoval(o.topic.Partitions[o.partition].Copy)
 		o.h.partitions[o.partition] = p
 		s.changes.unsettled.Store(true)
 	}
@@ -204,6 +205,7 @@ func (s *Set) applyStates(image *metadata.Image, defaultsChanged bool) {
 				continue
 			}
 			p.configure(settings.Log, settings.MinInsyncReplicas)
+			p.limitRemoval(t.Partitions[n].Copy)
 			s.applyRole(image, p, &t.Partitions[n])
 		}
 		s.mu.Lock()

@@ -188,6 +188,7 @@ func (p *Partition) replaceLog(ctx context.Context, future *logstore.Log, limit 
 		return false, err
 	}
 	future.SetConfig(log.Config()) // not earlier: with flush.messages, another attempt would flush under mu
+	future.LimitRemoval(log.Removable())
 	p.start.moved.Store(true)
 	p.log.Store(future)
 	return true, nil

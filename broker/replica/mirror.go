@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"blumfeld/controller/metadata"
 	"blumfeld/logstore"
 )
 
@@ -25,6 +26,15 @@ func (p *Partition) AppendMirrored(run []byte, leaderEpoch int32) (Appended, err
 		}
 		return logstore.AppendInfo{BaseOffset: base, LastOffset: log.Offsets().LogEnd - 1, FlushDue: due}, err
 	})
+}
+
+// limitRemoval keeps the records that the source of a mirror can still have. c can be nil.
+func (p *Partition) limitRemoval(c *metadata.Copy) {
+	var r logstore.Removable
+	r.Retention, r.Compaction, r.Horizon = c.Removable()
+	p.mu.RLock() // a move must not replace the log now
+	defer p.mu.RUnlock()
+	p.Log().LimitRemoval(r)
 }
 
 // AbortMirrored appends the marker for a transaction that the source has left open.

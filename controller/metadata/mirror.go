@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"bytes"
+	"math"
 	"slices"
 	"strings"
 
@@ -51,6 +52,13 @@ type Copy struct {
 	Uncleared []int32
 	// A log that reaches FreshEnd lacks no tombstone or marker that the source had at FreshAt, in Unix milliseconds.
 	FreshAt, FreshEnd int64
+	// The source has deleted all records below SourceStart, and its compaction has reached SourceCleaned. It has run after SourceCleanedAt,
+	// in Unix milliseconds.
+	SourceStart, SourceCleaned, SourceCleanedAt int64
+	// A user has chosen settings that remove more than the source's do.
+	OwnRetention, OwnCompaction bool
+	FirstPass                   bool  // the copy has never reached the source's end
+	Expired                     int64 // the offsets that the source's retention has removed ahead of the first pass
 	// The times of the first and the last phase, in Unix milliseconds. Began is never 0, and differs from that of the copy before a resync.
 	Began, PromotedAt int64
 
@@ -71,6 +79,18 @@ func (c *Copy) Foreign() bool { return c != nil && c.Phase == Copying }
 
 // ReadOnly reports whether clients must not write.
 func (c *Copy) ReadOnly() bool { return c != nil && c.Phase != Promoted }
+
+// Removable returns the offsets below which retention and compaction may remove records, and the last delete horizon that has passed.
+func (c *Copy) Removable() (retention, compaction, horizon int64) {
+	retention, compaction, horizon = math.MaxInt64, math.MaxInt64, math.MaxInt64
+	if c.Foreign() && !c.OwnRetention {
+		retention = c.SourceStart
+	}
+	if c.Foreign() && !c.OwnCompaction {
+		compaction, horizon = c.SourceCleaned, c.SourceCleanedAt
+	}
+	return retention, compaction, horizon
+}
 
 // Awaits reports whether a replica is in Uncleared.
 func (c *Copy) Awaits(replica int32) bool { return c != nil && slices.Contains(c.Uncleared, replica) }
@@ -98,6 +118,10 @@ func (c *Copy) encode() []byte {
 	v = appendBool(v, 11, c.Forced)
 	v = appendInt(v, 12, int64(c.Aborts))
 	v = appendInt(appendInt(v, 20, c.Began), 21, c.PromotedAt)
+	// An older version drops these when it writes the partition. Without them, a copy removes less and stops earlier.
+	v = appendInt(appendInt(appendInt(v, 14, c.SourceStart), 15, c.SourceCleaned), 22, c.SourceCleanedAt)
+	v = appendBool(appendBool(v, 16, c.OwnRetention), 17, c.OwnCompaction)
+	v = appendInt(appendBool(v, 18, c.FirstPass), 19, c.Expired)
 	for _, t := range c.Aborted {
 		v = appendBytes(v, 13, appendInt(appendInt(nil, 1, t.ProducerID), 2, t.FirstOffset))
 	}
@@ -109,6 +133,8 @@ func decodeCopy(value []byte) (*Copy, error) {
 	return c, decode(value, into{
 		1: &c.Mirror, 2: small(&c.Phase), 3: &c.OwnID, 4: &c.Stop, 5: &c.Uncleared, 6: &c.FreshAt, 7: &c.FreshEnd,
 		8: &c.Epoch, 9: &c.Cut, 10: &c.SourceEnd, 11: &c.Forced, 12: &c.Aborts, 20: &c.Began, 21: &c.PromotedAt,
+		14: &c.SourceStart, 15: &c.SourceCleaned, 22: &c.SourceCleanedAt,
+		16: &c.OwnRetention, 17: &c.OwnCompaction, 18: &c.FirstPass, 19: &c.Expired,
 		13: each(&c.Aborted, func(t *AbortedTxn) into { return into{1: &t.ProducerID, 2: &t.FirstOffset} }),
 	})
 }

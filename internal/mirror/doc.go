@@ -6,7 +6,8 @@
 //
 //  1. Each replica sets aside any older log of this topic id, and leaves Copy.Uncleared.
 //  2. The leader fetches from the source as a consumer, and its followers copy from it as usual. Nothing that the source does truncates the
-//     log. If the source no longer continues it, the leader stores a Stop.
+//     log. If the source no longer continues it, the leader stores a Stop. It also stores how far the source has deleted and compacted, and
+//     no replica removes records beyond that.
 //  3. A promotion calls copier.Seal, which begins a leader epoch. So no further batch of the source is appended.
 //  4. The leader aborts open transactions, waits until its log is committed, and stores the cut. From then on clients can write.
 package mirror

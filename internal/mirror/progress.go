@@ -10,7 +10,7 @@ type Stop string
 
 // The values are stored.
 const (
-	Diverged  Stop = "diverged"  // the source has lost records that the copy has
+	Diverged  Stop = "diverged"  // the source has lost records that the copy has, or has begun its leader epochs again
 	Recreated Stop = "recreated" // the source has another topic of this name
 	Purged    Stop = "purged"    // compaction at the source may have removed tombstones or markers that the copy lacks
 	Deleted   Stop = "deleted"   // the source has deleted records that the copy lacks
@@ -27,8 +27,8 @@ type Progress struct {
 	Stable   int64 `json:"stable"`    // the last stable offset
 	End      int64 `json:"end"`       // the high watermark
 	EndEpoch int32 `json:"end_epoch"` // of the record before End, or -1
-	// Reached is the source's offset below which the copy lacks nothing, even after a failover. It is above End if compaction has removed the
-	// source's last records. It is -1 unless the leader has compared the logs, and has had no error since.
+	// Reached is End if the copy lacks nothing below it, even after a failover. It is -1 unless the leader has compared the logs, and has had
+	// no error since. A leader of the first version with mirrors can report more than End, on a guess.
 	Reached int64 `json:"reached"`
 
 	SourceStart int64     `json:"source_start"` // -1: unknown

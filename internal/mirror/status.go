@@ -62,7 +62,7 @@ type PartitionStatus struct {
 func (s Stop) Explain() string {
 	switch s {
 	case Diverged:
-		return "the source has lost records that the copy has"
+		return "the source has lost records that the copy has, or has begun its leader epochs again"
 	case Recreated:
 		return "the source has another topic of this name now"
 	case Purged:

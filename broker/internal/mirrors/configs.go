@@ -1,6 +1,7 @@
 package mirrors
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -36,9 +37,15 @@ func travels(key string) bool {
 // removesMore reports whether a change can remove a record that would have stayed.
 func removesMore(key, from, to string) bool {
 	if key == config.TopicCleanupPolicy.Name() {
-		return slices.ContainsFunc([]string{"compact", "delete"}, func(way string) bool { return strings.Contains(to, way) && !strings.Contains(from, way) })
+		return commonPolicy(from, to) != commonPolicy(to, to)
 	}
 	return keepsRecords(key) && limit(to) < limit(from)
+}
+
+// commonPolicy returns the cleanup.policy that removes only what both do. It can be empty.
+func commonPolicy(a, b string) string {
+	lacks := func(way string) bool { return !strings.Contains(a, way) || !strings.Contains(b, way) }
+	return strings.Join(slices.DeleteFunc([]string{"compact", "delete"}, lacks), ",")
 }
 
 func limit(value string) int64 {
@@ -117,8 +124,12 @@ func (c configurer) follow(topic string, theirs []sourceConfig, current map[stri
 			assign(now.Configs, wish, key)
 		case !same(current, last.Configs, key): // a user has chosen it
 		case !last.Anew && removesMore(key, from, to) && !c.spec.FollowStart.Match(topic):
+			if _, told := wish[key]; told && key == config.TopicCleanupPolicy.Name() { // the old policy would remove what the source now keeps
+				from = commonPolicy(from, to)
+				wish[key], due = from, append(due, key)
+			}
 			now.Warnings.add("config_held", topic, "Set it on the topic here if that is intended.",
-				"the source has changed %s to %s, which would remove more records; the copy keeps %s", key, source.Text(to), source.Text(from))
+				"the source has changed %s to %s, which would remove more records; the copy keeps %s", key, source.Text(to), cmp.Or(source.Text(from), "all records"))
 		default:
 			due = append(due, key)
 		}
@@ -134,7 +145,7 @@ func (c configurer) follow(topic string, theirs []sourceConfig, current map[stri
 		return err
 	}
 	if len(due) == 0 || try(due...) == nil {
-		return next, now
+		due = nil
 	}
 	// Some values exclude each other, such as compaction and tiered storage. Those about the records win.
 	due = slices.DeleteFunc(due, func(key string) bool { return keepsRecords(key) && try(key) == nil })
@@ -143,7 +154,23 @@ func (c configurer) follow(topic string, theirs []sourceConfig, current map[stri
 			now.Warnings.add("config_omitted", topic, "", "%s is not set: %s", source.Text(key+"="+wish[key]), source.Text(err.Error()))
 		}
 	}
+	now.OwnRetention, now.OwnCompaction = c.chosen(topic, theirs, next, now.Configs)
 	return next, now
+}
+
+// chosen reports whether a user has given a topic a retention or a compaction that removes more than the source's. `set` is what the mirror has set.
+func (c configurer) chosen(topic string, theirs []sourceConfig, configs, set map[string]string) (retention, compaction bool) {
+	wish, _ := configurer{defaults: c.defaults}.wish(topic, theirs)
+	more := func(key string) bool {
+		_, overridden := c.spec.Configs[key]
+		return (overridden || !same(configs, set, key)) && removesMore(key, c.effective(wish, key), c.effective(configs, key))
+	}
+	policy := config.TopicCleanupPolicy.Name()
+	adds := func(way string) bool {
+		return more(policy) && strings.Contains(c.effective(configs, policy), way) && !strings.Contains(c.effective(wish, policy), way)
+	}
+	return adds("delete") || more(config.TopicRetentionMs.Name()) || more(config.TopicRetentionBytes.Name()),
+		adds("compact") || more(config.TopicDeleteRetentionMs.Name()) || more(config.TopicMinCompactionLagMs.Name())
 }
 
 func (c configurer) effective(configs map[string]string, key string) string {

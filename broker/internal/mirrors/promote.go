@@ -142,6 +142,9 @@ func (p *promotion) cutOver(ctx context.Context) error {
 	if p.checkEnds(ctx, s, first); len(p.waiting) > 0 {
 		return nil
 	}
+	if p.checkStarts(ctx, s); len(p.waiting) > 0 {
+		return nil
+	}
 	if p.waiting = p.m.runSteps(ctx, p.Job, p.extras, func(s Step) hook { return s.BeforeSeal }); len(p.waiting) > 0 {
 		return nil
 	}
@@ -200,8 +203,10 @@ func (p *promotion) checkEnds(ctx context.Context, s *survey, first offsets) {
 			p.waiting.addAt("transaction", at, "Let its producer end it, or wait for its timeout.", "a transaction is open at the source since offset %d", stable.at(at))
 		case own.Reached < 0 || own.Reached > end || state.Copy.Stop != "":
 			p.waiting.addAt("trouble", at, "", "%s", cmp.Or(own.Trouble, "its leader has not compared it with the source yet"))
-		case own.Reached < end:
-			p.waiting.addAt("lag", at, "", "the copy lacks %d offsets", end-own.Reached)
+		case own.End < end && own.State == mirror.Troubled:
+			p.waiting.addAt("trouble", at, p.forceRemedy(at.Topic), "%s", own.Trouble)
+		case own.End < end:
+			p.waiting.addAt("lag", at, "", "the copy lacks %d offsets", end-own.End)
 		}
 	}
 }
@@ -280,6 +285,7 @@ func (p *promotion) finish(ctx context.Context) error {
 		p.contact = h.Contact
 		p.warnings = append(p.warnings, slices.DeleteFunc(p.growth(h.Ends), func(n mirror.Note) bool { return !p.includes(n.Topic) })...)
 	}
+	p.warnings = append(p.warnings, p.expired(p.Topics)...)
 	taken, err := p.m.readTaken(ctx, p.Job)
 	for _, name := range p.Topics {
 		p.warnings = append(p.warnings, taken[name].Warnings...)

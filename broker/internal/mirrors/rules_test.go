@@ -36,7 +36,9 @@ func TestConfigurationOfACopy(t *testing.T) {
 		"a longer retention":  {"", "retention.ms=5 > retention.ms=6", "retention.ms=6", ""},
 		"a purge and its end": {"", "retention.ms=5 > retention.ms=1 > retention.ms=7", "retention.ms=7", ""},
 		"a new limit":         {"", "retention.bytes=-1 > retention.bytes=9", "", "config_held"},
-		"another policy":      {"", "cleanup.policy=compact > cleanup.policy=delete", "cleanup.policy=compact", "config_held"},
+		"another policy":      {"", "cleanup.policy=compact > cleanup.policy=delete", "cleanup.policy=", "config_held"},
+		"and it stays":        {"", "cleanup.policy=delete > cleanup.policy=compact > cleanup.policy=compact", "cleanup.policy=", "config_held"},
+		"a further policy":    {"", "cleanup.policy=compact > cleanup.policy=delete,compact", "cleanup.policy=compact", "config_held"},
 		"a vanished policy":   {"", "cleanup.policy=compact > retention.ms=-1", "cleanup.policy=compact", "config_held"},
 		"a milder policy":     {"", "cleanup.policy=compact,delete > cleanup.policy=compact", "cleanup.policy=compact", ""},
 		"a removed key":       {"", "segment.ms=9 > retention.ms=-1", "", ""},
@@ -52,8 +54,9 @@ func TestConfigurationOfACopy(t *testing.T) {
 			}
 			got, last = newConfigurer(mirror.Spec{Configs: pairs(c.overrides)}, values).follow("t", theirs, got, last)
 		}
-		if !maps.Equal(got, pairs("retention.ms=-1 retention.bytes=-1 "+c.want)) || append(last.Warnings, mirror.Note{})[0].Kind != c.warning {
-			t.Errorf("%s: %v, %+v", name, got, last.Warnings)
+		if !maps.Equal(got, pairs("retention.ms=-1 retention.bytes=-1 "+c.want)) || append(last.Warnings, mirror.Note{})[0].Kind != c.warning ||
+			last.OwnRetention || last.OwnCompaction {
+			t.Errorf("%s: %v, %+v", name, got, last)
 		}
 	}
 }

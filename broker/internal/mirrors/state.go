@@ -25,6 +25,9 @@ type taken struct {
 	Warnings notes             `json:"warnings,omitempty"` // about the source's configuration
 	// Anew says that a user has asked for a new copy, which does not have its configuration yet.
 	Anew bool `json:"anew,omitempty"`
+	// These two become the fields of each metadata.Copy.
+	OwnRetention  bool `json:"own_retention,omitempty"`
+	OwnCompaction bool `json:"own_compaction,omitempty"`
 
 	revision int64
 }

@@ -157,7 +157,7 @@ func (j *Job) restoredNote() mirror.Note {
 
 // warnings returns those of a poll, unless a resync has answered them.
 func (j *Job) warnings(last *polled) notes {
-	return slices.DeleteFunc(append(j.growth(last.Heard.Ends), last.Warnings...), func(n mirror.Note) bool {
+	return slices.DeleteFunc(slices.Concat(j.growth(last.Heard.Ends), j.expired(j.topics(anyPhase)), last.Warnings), func(n mirror.Note) bool {
 		return (n.Kind == "deleted" || n.Kind == kindGrew) && j.count(j.here(n.Topic), (*metadata.Copy).Foreign) > 0
 	})
 }

@@ -52,6 +52,9 @@ func (m *Manager) syncTopics(ctx context.Context, j *Job, s *survey) (*synced, e
 	if err := m.write(ctx, j, y.ops, y.revisions); err != nil && !errors.Is(err, errChanged) { // another broker was faster
 		return nil, err
 	}
+	if err := m.allowOwnLimits(ctx, j, followed, y.taken); err != nil {
+		return nil, err
+	}
 	j.Image = m.o.Controller.Image()
 	for _, name := range j.topics((*metadata.Copy).ReadOnly) {
 		y.warnings = append(y.warnings, y.taken[name].Warnings...)

@@ -37,8 +37,7 @@ func (n *lane) admit(ctx context.Context, cursors []*cursor) {
 		err := cmp.Or(starts[at].err, ends[at].err, epochs[at].err, since[at].err, c.p.CheckLeader(c.epoch))
 		if err == nil {
 			c.learn(func(k *knowledge) { k.start, k.end = starts[at].offset, ends[at].offset })
-			c.next, c.compared, err = resume(c.end(), n.spec.FollowStart.Match(at.topic),
-				bounds{starts[at].offset, ends[at].offset, epochs[at].offset, since[at].offset})
+			err = n.position(ctx, c, bounds{starts[at].offset, ends[at].offset, epochs[at].offset, since[at].offset})
 		}
 		if err != nil || c.ended.Load() {
 			n.release(ctx, c, err)
@@ -46,6 +45,21 @@ func (n *lane) admit(ctx context.Context, cursors []*cursor) {
 			n.session.add(c)
 		}
 	}
+}
+
+// position sets the offset of a cursor's first fetch.
+func (n *lane) position(ctx context.Context, c *cursor, source bounds) (err error) {
+	end, follows := c.end(), n.spec.FollowStart.Match(c.p.Topic())
+	if c.epochEnd = source.epochEnd; c.lastEpoch() < 0 {
+		source.epochEnd = -1
+	}
+	if 0 < end && end < source.start && !follows && c.known().firstPass { // it begins with the records that are the next to expire
+		if c.overtaken, err = n.hasExpired(ctx, c); err != nil {
+			return err
+		}
+	}
+	c.next, c.compared, err = resume(end, follows || c.overtaken, source)
+	return err
 }
 
 // bounds are offsets of the source's log.
@@ -121,14 +135,14 @@ func (n *lane) offsets(ctx context.Context, cursors []*cursor, timestamp int64) 
 	return answers
 }
 
-// epochEnds asks where the epoch of each copy's last batch ends. For the epoch -1 the source answers -1.
+// epochEnds asks where the epoch of each copy's last batch ends. A copy without batches asks for the epoch 0.
 func (n *lane) epochEnds(ctx context.Context, cursors []*cursor) map[place]answer {
 	r := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	r.ReplicaID = -1
 	for name, list := range byTopic(cursors) {
 		t := kmsg.OffsetForLeaderEpochRequestTopic{Topic: name}
 		for _, c := range list {
-			t.Partitions = append(t.Partitions, kmsg.OffsetForLeaderEpochRequestTopicPartition{Partition: c.p.ID(), CurrentLeaderEpoch: c.sourceEpoch, LeaderEpoch: c.lastEpoch()})
+			t.Partitions = append(t.Partitions, kmsg.OffsetForLeaderEpochRequestTopicPartition{Partition: c.p.ID(), CurrentLeaderEpoch: c.sourceEpoch, LeaderEpoch: max(c.lastEpoch(), 0)})
 		}
 		r.Topics = append(r.Topics, t)
 	}

@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"slices"
 
+	"blumfeld/internal/mirror"
 	"blumfeld/protocol/batch"
 )
 
@@ -13,6 +14,9 @@ import (
 type limits struct {
 	from, end        int64 // the offset of the fetch, and the high watermark
 	lastEpoch, epoch int32 // of the copy's last batch or -1, and of the source's leader
+	// The source counts the offsets below epochEnd to lastEpoch. If a batch there has a higher epoch, it keeps at most this one.
+	epochEnd int64
+	ceiling  func() (int32, error)
 }
 
 // maxExpanded limits the work for one partition of an answer, in bytes after decompression. The rest is fetched again.
@@ -29,6 +33,9 @@ func readBatches(records []byte, l limits) ([]byte, error) {
 		if err == nil && b.LastOffset() >= l.end && (len(run) > 0 || l.from >= l.end) {
 			break // the source has read its high watermark before the records
 		}
+		if err == nil {
+			err = l.fitEpoch(b)
+		}
 		var expanded int64
 		if err == nil {
 			expanded, err = l.check(b, len(run) == 0)
@@ -37,9 +44,6 @@ func readBatches(records []byte, l limits) ([]byte, error) {
 			break // the records before the damage are copied; the first offset can be only the one that is compared
 		} else if err != nil {
 			return nil, err
-		}
-		if b.LeaderEpoch() < 0 { // followers need epochs
-			b.Stamp(b.BaseOffset(), max(l.lastEpoch, 0))
 		}
 		if inPlace && &b[0] != &records[0] {
 			run, inPlace = slices.Clip(run), false
@@ -54,15 +58,33 @@ func readBatches(records []byte, l limits) ([]byte, error) {
 	return run, nil
 }
 
+// fitEpoch gives the epoch of the last batch to one that has none, or one from before the source's epochs began again.
+func (l limits) fitEpoch(b batch.Batch) error {
+	last, unfit := max(l.lastEpoch, 0), b.LeaderEpoch() < 0
+	if b.LeaderEpoch() > last && b.LastOffset() < l.epochEnd {
+		ceiling, err := l.ceiling()
+		if err != nil {
+			return err
+		}
+		unfit = b.LeaderEpoch() > ceiling
+	}
+	if unfit {
+		b.Stamp(b.BaseOffset(), last)
+	}
+	return nil
+}
+
 // check returns the size of a batch after decompression. The first batch of an answer is compared with the log later.
 func (l limits) check(b batch.Batch, first bool) (expanded int64, _ error) {
 	if err := b.Validate(); err != nil { // or damage would look like a divergence
 		return 0, err
 	}
-	goesBack := !first && (b.BaseOffset() < l.from || 0 <= b.LeaderEpoch() && b.LeaderEpoch() < l.lastEpoch)
-	if goesBack || b.LastOffset() < l.from || b.BaseOffset() >= l.end || b.LeaderEpoch() > l.epoch {
+	if !first && b.BaseOffset() < l.from || b.LastOffset() < l.from || b.BaseOffset() >= l.end || b.LeaderEpoch() > l.epoch {
 		return 0, fmt.Errorf("the batch for offset %d has the offsets %d to %d in leader epoch %d, and the source ends at %d in epoch %d",
 			l.from, b.BaseOffset(), b.LastOffset(), b.LeaderEpoch(), l.end, l.epoch)
+	}
+	if b.LeaderEpoch() < l.lastEpoch {
+		return 0, stop(mirror.Diverged, "the source has leader epoch %d at offset %d, and the copy has reached epoch %d", b.LeaderEpoch(), l.from, l.lastEpoch)
 	}
 	return b.ValidateStored()
 }

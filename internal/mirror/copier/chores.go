@@ -67,11 +67,21 @@ func (c *Copier) cleared(s *metadata.PartitionState) {
 func (t *track) news(stored *metadata.Copy) edit {
 	k, log := t.known(), t.p.Log()
 	every := max(log.Config().DeleteRetentionMs/4, time.Minute.Milliseconds())
+	deleted := k.start != stored.SourceStart && max(k.start, stored.SourceStart) > t.p.Offsets().LogStart
 	switch epoch := mirror.EpochAbove(t.epoch, k.epoch); {
 	case k.stop != "" && stored.Stop == "":
 		return func(s *metadata.PartitionState) { s.Copy.Stop, s.LeaderEpoch = string(k.stop), epoch }
 	case epoch != t.epoch:
 		return func(s *metadata.PartitionState) { s.LeaderEpoch = epoch }
+	case k.expired > stored.Expired || stored.FirstPass && !k.firstPass:
+		return func(s *metadata.PartitionState) {
+			s.Copy.Expired, s.Copy.FirstPass = max(s.Copy.Expired, k.expired), s.Copy.FirstPass && k.firstPass
+		}
+	case k.agrees && (deleted || k.cleaned.end > stored.SourceCleaned) && time.Since(t.limitsStored) >= storeLimitsEvery:
+		t.limitsStored = time.Now()
+		return func(s *metadata.PartitionState) {
+			s.Copy.SourceStart, s.Copy.SourceCleaned, s.Copy.SourceCleanedAt = k.start, k.cleaned.end, k.cleaned.at
+		}
 	case (k.compacts || log.Config().Compact) && k.committed.at-stored.FreshAt > every:
 		return func(s *metadata.PartitionState) { s.Copy.FreshAt, s.Copy.FreshEnd = k.committed.at, k.committed.end }
 	}

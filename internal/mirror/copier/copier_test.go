@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"math"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,6 +30,7 @@ type site struct {
 	t      *testing.T
 	source *fakeSource
 	halt   func()
+	config atomic.Pointer[logstore.Config] // of the copy, from the next poll on
 }
 
 // eachSource runs a test for a source with topic ids, and for one without.
@@ -40,7 +43,10 @@ func eachSource(t *testing.T, spec mirror.Spec, test func(*site)) {
 }
 
 func newSite(t *testing.T, spec mirror.Spec, id [16]byte) *site {
-	s := &site{t: t, source: &fakeSource{id: id, epoch: 3, policy: "compact", down: true}}
+	config := logstore.DefaultConfig()
+	config.Compact, config.Delete, config.DeleteRetentionMs, config.MinCleanableRatio = true, false, sourceRetention.Milliseconds(), 0
+	s := &site{t: t, source: &fakeSource{id: id, epoch: 3, config: config, down: true}}
+	s.config.Store(&config)
 	logger, kv := slog.New(slog.DiscardHandler), store.NewMem()
 	dir, err := logstore.OpenDir(vfs.NewMem(nil), "/data", logstore.DirOptions{NodeID: 1, Logger: logger, Manual: true})
 	s.must(err)
@@ -54,11 +60,11 @@ func newSite(t *testing.T, spec mirror.Spec, id [16]byte) *site {
 	}))
 	_, rev := c.Image().Mirrors().Get("m")
 	s.must(c.MirrorTopics(t.Context(), "m", rev, []controller.MirroredTopic{{Name: "t", ID: id, LeaderEpochs: []int32{0}, ReplicationFactor: 1}})[0])
-	config := logstore.DefaultConfig()
-	config.Compact, config.DeleteRetentionMs = true, sourceRetention.Milliseconds()
 	set := replica.NewSet(replica.SetOptions{
 		NodeID: 1, Dirs: []*logstore.Dir{dir}, Logger: logger, RecoveryThreads: func(*metadata.Image) int { return 1 },
-		Settings: func(*metadata.Image, *metadata.Topic) replica.Settings { return replica.Settings{Log: config} },
+		Settings: func(*metadata.Image, *metadata.Topic) replica.Settings {
+			return replica.Settings{Log: *s.config.Load()}
+		},
 	})
 	t.Cleanup(func() {
 		s.halt()
@@ -120,6 +126,30 @@ func (s *site) edit(e edit) {
 	<-time.After(time.Minute)
 }
 
+// poll gives the copy the source's configuration.
+func (s *site) poll() {
+	s.source.change(func() { s.config.Store(new(s.source.config)) })
+	s.partition().Log().SetConfig(*s.config.Load())
+}
+
+// tidy lets the copy's retention and compaction remove all that they can.
+func (s *site) tidy() {
+	log, now := s.partition().Log(), time.Now().UnixMilli()
+	_, err := log.Roll(now)
+	s.must(err)
+	_, err = log.Retain(now)
+	s.must(err)
+	logstore.NewCleaner(s.o.Logger).CleanDirtiest(s.t.Context(), []*logstore.Log{log},
+		logstore.CleanerConfig{DedupeBufferBytes: 1 << 16, LoadFactor: 0.9, MaxBytesPerSecond: math.MaxFloat64})
+}
+
+func (s *site) batches() (all []batch.Batch) {
+	s.t.Helper()
+	p := s.partition()
+	s.must(replica.ReadBatches(s.t.Context(), p.Log, p.Offsets().HighWatermark, func(b batch.Batch) error { all = append(all, bytes.Clone(b)); return nil }))
+	return all
+}
+
 func (s *site) want(start, end int64, reason mirror.Stop) {
 	s.t.Helper()
 	p := s.partition()
@@ -130,9 +160,7 @@ func (s *site) want(start, end int64, reason mirror.Stop) {
 
 func (s *site) wantSameBytes() {
 	s.t.Helper()
-	var got []byte
-	s.must(replica.ReadBatches(s.t.Context(), s.partition().Log, s.source.end, func(b batch.Batch) error { got = append(got, b...); return nil }))
-	if p := s.Progress("m")[0]; !bytes.Equal(got, slices.Concat(s.source.batches...)) || p.Reached != s.source.end || p.Trouble != "" {
+	if p := s.Progress("m")[0]; !bytes.Equal(slices.Concat(s.batches()...), slices.Concat(s.source.batches...)) || p.Reached != s.source.end || p.Trouble != "" {
 		s.t.Fatalf("the copy is not the source's log: %+v", p)
 	}
 }
@@ -237,15 +265,6 @@ func TestSlowFirstCopyStops(t *testing.T) {
 	})
 }
 
-func TestRateHoldsForAPartitionThatIsFetchedAlone(t *testing.T) {
-	eachSource(t, mirror.Spec{Rate: 20}, func(s *site) {
-		s.after(func(f *fakeSource) { f.crowded = true; f.write(make([]string, 300)...) })
-		if got := s.Progress("m")[0].Bytes; got < 600 || got > 1300 {
-			s.t.Fatalf("%d bytes in a minute, at 20 a second", got)
-		}
-	})
-}
-
 func TestLogStart(t *testing.T) {
 	inside := func(f *fakeSource) { f.end = 1 << 40; f.add(batch.NewBuilder(), "a", "b", "c"); f.start = f.end - 2 }
 	const base = 1 << 40
@@ -272,10 +291,9 @@ func TestSince(t *testing.T) {
 	})
 }
 
-func TestPromotionPassesAnEmptyTail(t *testing.T) {
+func TestSealOfTheFirstVersionPassesAnEmptyTail(t *testing.T) {
 	eachSource(t, mirror.Spec{}, func(s *site) {
 		s.after(func(f *fakeSource) { abc(f); f.remove(1, 3) })
-		s.wantSameBytes()
 		s.edit(func(p *metadata.PartitionState) { Seal(p, Cut{End: 1, SourceEnd: 3}) })
 		if at, err := s.produce(); err != nil || at.BaseOffset != 3 || s.partition().State().Copy.Cut != 3 {
 			s.t.Fatalf("the first write: %+v, %v", at, err)

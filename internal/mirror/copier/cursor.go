@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/replica"
@@ -25,20 +26,26 @@ type cursor struct {
 	next, sent int64 // the offsets of the next fetch and of the last
 	compared   bool  // otherwise `next` is the last offset of the log
 	sourceEnd  int64
-	hollowTo   int64
+	epochEnd   int64     // of the log's last epoch at the source, when the cursor was admitted
+	ceiling    int32     // see lane.ceiling; -1: not asked yet
+	overtaken  bool      // by the source's retention, in the first pass
 	goal       moment    // of the source; it becomes knowledge.fresh when the log reaches it
-	fed, seen  time.Time // when it last lacked nothing or got records; when the source last answered
+	fed, seen  time.Time // when the source last owed it no records; when the source last answered
 }
 
 func (c *cursor) place() place { return place{c.p.Topic(), c.p.ID()} }
 
-// take handles the source's answer for a partition. `alone` says that the request had no other.
-func (n *lane) take(ctx context.Context, c *cursor, p *kmsg.FetchResponseTopicPartition, asked time.Time, alone bool) error {
+// take handles the source's answer for a partition. Only a later batch proves that an offset has no record: a source that reads from its
+// tier, or a proxy, can answer without records at any time.
+func (n *lane) take(ctx context.Context, c *cursor, p *kmsg.FetchResponseTopicPartition, asked time.Time) error {
 	if p.ErrorCode != 0 {
 		return refusal(p.ErrorCode)
 	}
 	if p.HighWatermark < max(c.sourceEnd, 0) || p.HighWatermark > maxOffset || p.LogStartOffset > p.HighWatermark {
 		return fmt.Errorf("the source's end has moved from offset %d to %d", c.sourceEnd, p.HighWatermark)
+	}
+	if p.LogStartOffset > c.next { // or the gap before the first batch would pass for compaction
+		return refusal(kerr.OffsetOutOfRange.Code)
 	}
 	if c.compared {
 		n.unpaid += len(p.RecordBatches)
@@ -50,13 +57,15 @@ func (n *lane) take(ctx context.Context, c *cursor, p *kmsg.FetchResponseTopicPa
 	}
 	c.sourceEnd = p.HighWatermark
 	c.learn(func(k *knowledge) { k.start, k.end = p.LogStartOffset, p.HighWatermark })
-	run, err := readBatches(p.RecordBatches, limits{from: c.next, end: p.HighWatermark, lastEpoch: c.lastEpoch(), epoch: c.sourceEpoch})
+	run, err := readBatches(p.RecordBatches, limits{
+		from: c.next, end: p.HighWatermark, lastEpoch: c.lastEpoch(), epoch: c.sourceEpoch,
+		epochEnd: c.epochEnd, ceiling: func() (int32, error) { return n.ceiling(ctx, c) },
+	})
 	if err != nil {
 		return fmt.Errorf("the source's records at offset %d cannot be stored: %w", c.next, err)
 	}
-	hollow := alone && len(p.RecordBatches) == 0 && c.next < p.HighWatermark
 	if !c.compared {
-		if len(run) == 0 && !hollow {
+		if len(run) == 0 {
 			return nil
 		}
 		if run, err = c.compare(run, end); err != nil {
@@ -67,21 +76,22 @@ func (n *lane) take(ctx context.Context, c *cursor, p *kmsg.FetchResponseTopicPa
 	}
 	if end == 0 || end < c.next { // the log has nothing that a purged tombstone or marker could belong to
 		c.learn(func(k *knowledge) { k.fresh = moment{asked.UnixMilli(), 0} })
-	} else if hollow && c.next < p.HighWatermark || hasHoles(run, c.next) {
+	} else if hasHoles(run, c.next) {
 		if err := n.checkPurges(ctx, c); err != nil {
 			return err
 		}
 	}
-	if hollow {
-		c.hollowTo = p.HighWatermark
-	}
 	// A new copy takes its start only with its first records. Until then the source's retention does no harm.
-	if end < c.next && (len(run) > 0 || hollow || c.next == p.HighWatermark) {
+	if end < c.next && (len(run) > 0 || c.next == p.HighWatermark) {
 		if err := n.o.deleteTiered(ctx, c.track, c.next); err != nil {
 			return err
 		}
 		if err := c.p.SkipTo(c.next, c.epoch); err != nil {
 			return err
+		}
+		if c.overtaken {
+			c.learn(func(k *knowledge) { k.expired += c.next - end })
+			c.chores.send()
 		}
 	}
 	if len(run) == 0 {
@@ -142,20 +152,40 @@ func sameBatch(a, b batch.Batch) bool {
 	return a.Count() == 0 || b.Count() == 0 || a.ProducerID() == b.ProducerID() && a.BaseSequence() == b.BaseSequence()
 }
 
+// settle ends a round. `roomy` says that the answer had room for more records, and `current` that sourceEnd is not older than the request.
+func (c *cursor) settle(asked time.Time, roomy, current bool) {
+	if c.next >= c.sourceEnd || c.next != c.sent || c.fed.IsZero() || !roomy || !current {
+		c.fed = asked
+	}
+	agrees := c.compared && c.sourceEnd >= 0
+	if agrees {
+		c.publish(asked, current)
+	}
+	if agrees && current && c.uncleaned == (moment{}) {
+		c.uncleaned = moment{asked.UnixMilli(), c.sourceEnd}
+	}
+	if asked.Sub(c.fed) >= starvedFor {
+		c.troubled(fmt.Errorf("the source ends at offset %d, but sends no records from offset %d on. "+
+			"If compaction has removed them all, write one more record there", c.sourceEnd, c.next))
+	} else if agrees {
+		c.troubled(nil)
+	}
+}
+
 // publish tells the track about a round in which the source has continued the log.
 func (c *cursor) publish(asked time.Time, current bool) {
 	c.seen = time.Now()
 	at := c.p.Log().Offsets()
 	c.learn(func(k *knowledge) {
-		k.agrees, k.hollowTo, k.contact, k.trouble, k.troubleSince = true, c.hollowTo, c.seen, "", time.Time{}
+		k.agrees, k.contact, k.firstPass = true, c.seen, k.firstPass && at.LogEnd < c.sourceEnd
 		if k.fresh.end <= at.HighWatermark {
 			k.committed = k.fresh
 		}
 		if c.goal == (moment{}) && (current || c.next != c.sent) {
 			c.goal = moment{asked.UnixMilli(), c.sourceEnd}
 		}
-		if c.goal != (moment{}) && max(at.LogEnd, c.hollowTo) >= c.goal.end {
-			k.fresh, c.goal = moment{c.goal.at, min(c.goal.end, at.LogEnd)}, moment{}
+		if c.goal != (moment{}) && at.LogEnd >= c.goal.end {
+			k.fresh, c.goal = c.goal, moment{}
 		}
 	})
 }

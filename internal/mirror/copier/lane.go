@@ -17,8 +17,8 @@ import (
 const (
 	// followersWait lets the followers keep up with a fast source. A dead follower must not hold up the lane's other partitions for long.
 	followersWait = 250 * time.Millisecond
-	// starvedFor is how long a compacted partition waits for records before it is fetched alone, and crowdedFor the same after a full answer.
-	starvedFor, crowdedFor = time.Second, time.Minute
+	// starvedFor is how long the source may withhold the records of a partition from answers that have room, before that counts as trouble.
+	starvedFor = 10 * time.Second
 )
 
 // lane fetches from one broker of the source. It ends when it has no cursors.
@@ -79,7 +79,7 @@ func (n *lane) run(ctx context.Context) {
 // release hands a track back to the link.
 func (n *lane) release(ctx context.Context, c *cursor, err error) {
 	n.session.remove(c)
-	c.learn(func(k *knowledge) { k.agrees, k.hollowTo = false, 0 })
+	c.learn(func(k *knowledge) { k.agrees = false })
 	if err != nil && ctx.Err() == nil {
 		n.fail(c.track, err)
 	}
@@ -122,21 +122,21 @@ func (n *lane) round(ctx context.Context) {
 		cancel()
 		n.appended = slices.Delete(n.appended, 0, len(n.appended))
 	}
-	moved, patience := false, starvedFor
+	moved := false
 	for c, p := range n.session.answers(out) {
 		from := c.next
-		if err := n.take(ctx, c, p, asked, false); err != nil {
+		if err := n.take(ctx, c, p, asked); err != nil {
 			n.release(ctx, c, err)
 		}
 		moved = moved || c.next != from
 	}
-	if n.unpaid > int(n.budget.size()/2) {
-		patience = crowdedFor
-	}
+	roomy, searched := n.unpaid <= int(n.budget.size()/2), false
 	for _, c := range n.session.cursors {
 		// A throttled source leaves out partitions that have news.
-		if err := n.settle(ctx, c, asked, patience, out.ThrottleMillis == 0); err != nil {
-			n.release(ctx, c, err)
+		c.settle(asked, roomy, out.ThrottleMillis == 0)
+		if !searched && c.wantsHoles(asked) { // one in a round, because the others wait
+			n.searchHoles(ctx, c)
+			searched = true
 		}
 	}
 	n.budget.pay(ctx, asked, n.unpaid)
@@ -146,26 +146,17 @@ func (n *lane) round(ctx context.Context) {
 	}
 }
 
-// settle ends a round for a cursor. `current` says that its sourceEnd is not older than the request.
-func (n *lane) settle(ctx context.Context, c *cursor, asked time.Time, patience time.Duration, current bool) error {
-	if c.next >= c.sourceEnd || c.hollowTo >= c.sourceEnd || c.next != c.sent || c.fed.IsZero() {
-		c.fed = asked
-	} else if asked.Sub(c.fed) >= patience && n.policyOf(ctx, c).compacts {
-		// Among other partitions, an answer without records can mean that they had no room.
-		c.fed = asked
-		alone := session{cursors: map[place]*cursor{c.place(): c}, epoch: -1}
-		out, err := n.fetch(ctx, alone.request(1)) // one batch tells it
-		if err != nil {
-			return err
-		}
-		for _, p := range alone.answers(out) {
-			if err := n.take(ctx, c, p, asked, true); err != nil {
-				return err
-			}
-		}
+// peek fetches records of one partition outside the session.
+func (n *lane) peek(ctx context.Context, c *cursor, offset int64, maxBytes int32) ([]byte, error) {
+	at := &cursor{track: c.track, sourceID: c.sourceID, sourceEpoch: c.sourceEpoch, next: offset}
+	alone := session{cursors: map[place]*cursor{c.place(): at}, epoch: -1}
+	out, err := n.fetch(ctx, alone.request(min(maxBytes, n.budget.size())))
+	if err != nil {
+		return nil, err
 	}
-	if c.compared && c.sourceEnd >= 0 {
-		c.publish(asked, current)
+	for _, p := range alone.answers(out) {
+		n.unpaid += len(p.RecordBatches)
+		return p.RecordBatches, refusal(p.ErrorCode)
 	}
-	return nil
+	return nil, errNoAnswer
 }

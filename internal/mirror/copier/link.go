@@ -174,7 +174,7 @@ func (t *track) locate(topic *kmsg.MetadataResponseTopic) (*cursor, error) {
 	case p.LeaderEpoch < newest:
 		return nil, stop(mirror.Diverged, "the copy has leader epoch %d, but the source is in epoch %d", newest, p.LeaderEpoch)
 	}
-	return &cursor{track: t, leader: p.Leader, sourceID: topic.TopicID, sourceEpoch: p.LeaderEpoch, sent: -1, sourceEnd: -1}, nil
+	return &cursor{track: t, leader: p.Leader, sourceID: topic.TopicID, sourceEpoch: p.LeaderEpoch, sent: -1, sourceEnd: -1, ceiling: -1}, nil
 }
 
 // fail notes why a track cannot go on now.

@@ -17,7 +17,7 @@ type Cut struct {
 	End         int64 // Progress.End
 	SourceEnd   int64 // -1: unknown
 	SourceEpoch int32
-	Forced      bool // otherwise Progress.Reached was SourceEnd
+	Forced      bool // otherwise End is SourceEnd
 }
 
 // Seal ends the copying of a partition, as the Edit of a controller.CopyChange. Its leader then promotes it, also after a failover.
@@ -46,7 +46,8 @@ func (t *track) sealStep(c *metadata.Copy) (edit, error) {
 	if _, end := log.EndOffsetForEpoch(c.Epoch - 1); end >= 0 {
 		cut = end
 	}
-	if !c.Forced && c.Cut <= cut && cut < c.SourceEnd { // compaction has emptied the source's last offsets, and groups have passed them
+	// Only the first version with mirrors seals a copy that ends below its source. It has let the groups pass the offsets in between.
+	if !c.Forced && c.Cut <= cut && cut < c.SourceEnd {
 		if cut = c.SourceEnd; at.LogEnd < cut {
 			_, err := t.p.AppendMirrored(batch.Empty(max(at.LogEnd, cut-math.MaxInt32), cut-1, t.epoch), t.epoch)
 			return nil, err

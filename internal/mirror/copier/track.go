@@ -24,6 +24,12 @@ type track struct {
 	inLane atomic.Bool
 	doubt  time.Time // since when the source's metadata contradicts the log; only the link uses it
 
+	limitsStored time.Time // only the goroutine of the Copier uses it
+	// Only the lane uses these, in its search for holes.
+	searched    time.Time
+	searchPause time.Duration
+	uncleaned   moment // of the source; a hole after its end is from a later cleaning
+
 	mu sync.Mutex
 	k  knowledge
 }
@@ -34,8 +40,11 @@ type knowledge struct {
 	epoch      int32 // the source's highest leader epoch
 	compacts   bool
 	contact    time.Time
-	agrees     bool  // the source continues the log
-	hollowTo   int64 // the source has no records between the log's end and this offset
+	agrees     bool // the source continues the log
+	// These are stored in the metadata.Copy.
+	cleaned   moment // the source's compaction has reached the offset, and has run after the time
+	expired   int64
+	firstPass bool
 	// fresh is the last moment of the source that the log has caught up with, and `committed` the last that all replicas have.
 	fresh, committed moment
 	bytes            int64
@@ -51,8 +60,11 @@ type moment struct{ at, end int64 }
 func newTrack(p *replica.Partition, s *metadata.PartitionState, last *track, chores signal) *track {
 	t := &track{p: p, epoch: s.LeaderEpoch, mirror: s.Copy.Mirror, ownID: s.Copy.OwnID, began: time.Now(), chores: chores, k: knowledge{start: -1, end: -1}}
 	t.k.fresh = moment{s.Copy.FreshAt, s.Copy.FreshEnd}
+	t.k.cleaned, t.k.expired, t.k.firstPass = moment{s.Copy.SourceCleanedAt, s.Copy.SourceCleaned}, s.Copy.Expired, s.Copy.FirstPass
+	t.searched, t.searchPause = t.began, shortestSearch
 	if last != nil {
 		k := last.known()
+		t.k.expired, t.k.firstPass = max(t.k.expired, k.expired), t.k.firstPass && k.firstPass
 		t.k.start, t.k.end, t.k.contact, t.k.bytes = k.start, k.end, k.contact, k.bytes
 		if k.fresh.at > t.k.fresh.at && k.fresh.end <= t.end() {
 			t.k.fresh = k.fresh
@@ -113,9 +125,7 @@ func (t *track) progress() mirror.Progress {
 	}
 	// SkipTo has moved the high watermark without the followers.
 	if k.agrees && (at.LogStart < at.HighWatermark || t.p.StartCommitted(t.epoch)) {
-		if p.Reached = at.HighWatermark; at.HighWatermark == at.LogEnd {
-			p.Reached = max(p.Reached, k.hollowTo)
-		}
+		p.Reached = at.HighWatermark
 	}
 	return p
 }

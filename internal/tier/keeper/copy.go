@@ -70,7 +70,7 @@ func (t *term) step(ctx context.Context) (more bool, err error) {
 	if v.policy.uploads() && !v.policy.holdsBack() {
 		to = max(to, min(t.inherited, v.LastStable))
 	}
-	expired := v.at.HasRecords() && v.policy.Total.expiry(v.at.Bytes+bytesOf(v.pending), v.now).takes(v.at.First)
+	expired := v.at.HasRecords() && v.expires(v.at.First, v.at.Bytes+bytesOf(v.pending))
 	if !v.at.Live() || v.at.Adopted || v.at.Base < v.at.Start || v.at.Next() < max(to, v.LogStart) || expired || t.fills(v, 0) {
 		moved, failed := t.commit(ctx, v, to, false)
 		if v, err = t.look(); err != nil {
@@ -168,7 +168,7 @@ func (t *term) expire(ctx context.Context, v view, m *tier.Manifest, start int64
 	size := v.at.Bytes + bytesOf(v.pending)
 	for len(m.Entries) > 0 {
 		e := m.Entries[0]
-		if e.End <= start || v.policy.Total.expiry(size, v.now).takes(e.Span) {
+		if e.End <= start || v.expires(e.Span, size) {
 			if dropped, size = append(dropped, m.RaiseStart(e.End)...), size-e.Bytes; e.IsPage() {
 				t.sweepSoon()
 			}

@@ -74,6 +74,7 @@ type view struct {
 	local            []tier.Span // the segments that have records
 	pending          []tier.Span // the same, from at.Next on
 	closed           int64       // the base of the active segment
+	removable        int64       // total retention ends here, because the source of a mirror can have the later records
 	full             bool        // the disk
 	now              time.Time
 }
@@ -95,6 +96,7 @@ func (t *term) look() (v view, err error) {
 	if !v.policy.Enabled && !v.at.Live() {
 		return v, nil
 	}
+	v.removable = log.Removable().Retention
 	extents, err := log.Extents()
 	next := max(v.at.Next(), v.LogStart)
 	for _, e := range extents {

@@ -101,7 +101,12 @@ func (v view) expired() int64 {
 	if v.at.HasRecords() {
 		spans = append([]tier.Span{v.at.Span}, spans...)
 	}
-	return min(v.policy.Total.end(spans, v.LogEnd, v.now), v.HighWatermark)
+	return min(v.policy.Total.end(spans, min(v.LogEnd, v.removable), v.now), v.HighWatermark)
+}
+
+// expires reports whether total retention takes the oldest span of a partition of this size.
+func (v view) expires(oldest tier.Span, size int64) bool {
+	return oldest.End <= v.removable && v.policy.Total.expiry(size, v.now).takes(oldest)
 }
 
 // switchOff records that all objects are garbage: those up to a stamp, and all of this leader epoch, because an upload can be under way.
