@@ -134,6 +134,11 @@ func actions() []action {
 			pick: func(p *plan) bool { return !p.storeDown && set(&p.storeDown, true) }},
 		{usage: "store-returns", weight: 10, tiered: true, do: func(w *world, _ string, _ []*node) error { return w.setStore(true) },
 			pick: func(p *plan) bool { return p.storeDown && set(&p.storeDown, false) }},
+		// The node restarts with another store.
+		{usage: "unmount NODE", weight: 4, tiered: true, lasts: 5 * time.Second, do: each((*world).unmount),
+			pick: func(p *plan) bool {
+				return len(p.members) > 1 && len(p.down)+len(p.faulty)+len(p.old)+p.harmed == 0 && !p.storeDown && p.one(p.members) && set(&p.due, true)
+			}},
 		// Records have the time to leave the disks.
 		{usage: "age", weight: 4, tiered: true, lasts: 5 * time.Second, do: func(*world, string, []*node) error { return nil },
 			pick: func(p *plan) bool { return len(p.up()) > 0 && !p.storeDown }},

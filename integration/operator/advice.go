@@ -175,7 +175,9 @@ func (a *adviser) carryOut(f finding, c command) {
 	case "run":
 		err = a.ask(c.Args...)
 	case "restart":
-		a.stopAll(n)
+		if a.stopAll(n); f.Kind == "tier_differs" {
+			a.remount(n)
+		}
 		err = a.start(n)
 	case "join":
 		a.stopAll(n)

@@ -44,6 +44,9 @@ func (w *world) check() {
 			}
 		}
 		r, err := w.serves()
+		if apart := filter(w.members(), func(n *node) bool { return n.ownStore != "" && n.ready() }); err == nil && len(apart) > 0 {
+			err = fmt.Errorf("%v has another store", apart)
+		}
 		if err != nil {
 			err = fmt.Errorf("law (c): the status is well, but: %w", err)
 			if lies = append(lies, time.Now()); len(lies) >= 3 && time.Since(lies[0]) > lieTime {

@@ -34,7 +34,8 @@ type node struct {
 	copyRan     bool // it has not refused the last disk that was put back
 	replaced    bool // its disk, since the last check
 	draining    bool
-	gone        bool // for good
+	ownStore    string // a folder that it has instead of the cluster's
+	gone        bool   // for good
 
 	fromBucket bool  // a drill that has begun with an empty disk
 	owes       []int // the writes that it must serve

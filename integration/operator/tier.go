@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -35,7 +36,7 @@ func (w *world) tierFlags(n *node) []string {
 	if n.original != nil && n.forced && !n.fromBucket {
 		properties = append(properties, "blumfeld.tier.read.only=true")
 	}
-	return append(process.Overrides(properties...), "--tier", "file://"+w.mount())
+	return append(process.Overrides(properties...), "--tier", "file://"+cmp.Or(n.ownStore, w.mount()))
 }
 
 // asOwner returns a command for a cluster that is to go on with its uploads.
@@ -90,6 +91,30 @@ func (w *world) awaitBucket() error {
 		}
 		return nil
 	})
+}
+
+// unmount restarts a node with a folder of its own, until the status names it.
+func (w *world) unmount(n *node) error {
+	if len(filter(w.members(), func(other *node) bool { return other != n && other.ready() && other.ownStore == "" })) == 0 {
+		return errors.New("no other node has the store")
+	} else if err := w.awaitBucket(); err != nil {
+		return err
+	}
+	w.stopAll(n)
+	n.ownStore = filepath.Join(w.Dir, fmt.Sprint("own-store", w.load.step))
+	w.must(os.MkdirAll(filepath.Join(n.ownStore, "other"), 0o700))
+	return w.start(n)
+}
+
+// remount gives a node the cluster's store at its next start.
+func (w *world) remount(n *node) {
+	if n.ownStore == "" {
+		return
+	}
+	if written, _ := filepath.Glob(filepath.Join(n.ownStore, "*/*")); len(written) > 0 {
+		w.fail(fmt.Errorf("law (e): %v has written %v into another store", n, written))
+	}
+	n.ownStore = ""
 }
 
 // comeBack runs recover on an empty disk, and returns up to when it calls each topic complete.
