@@ -25,6 +25,7 @@ type logs map[txncheck.TP]*servedLog
 type servedLog struct {
 	topicID    [16]byte
 	start, end int64
+	keptSince  int64                  // see cleaning
 	records    map[int64]servedRecord // with markers and aborted records
 }
 
@@ -56,6 +57,9 @@ func (w *world) readLogs(limit time.Duration) (logs, error) {
 			for _, p := range t.Partitions {
 				tp := txncheck.TP{Topic: *t.Topic, Partition: p.Partition}
 				all[tp] = &servedLog{topicID: t.TopicID, records: make(map[int64]servedRecord)}
+				if !w.pair.home.wentBack && !w.pair.standby.wentBack {
+					all[tp].keptSince = w.pair.cleaning.keptSince
+				}
 				if err := all[tp].read(ctx, cl.Broker(int(p.Leader)), tp); err != nil {
 					return fmt.Errorf("%v of the%s cluster: %w", tp, cmp.Or(w.name, " first"), err)
 				}
@@ -127,14 +131,15 @@ func (all logs) equal(source logs) error {
 	return nil
 }
 
-// agrees compares the records below an offset. Each side compacts on its own.
+// agrees compares the records below an offset. The replicas of the source compact on their own, so the copy can have followed another one.
 func (l *servedLog) agrees(source *servedLog, tp txncheck.TP, end int64) error {
 	if l.topicID != source.topicID {
 		return fmt.Errorf("the copy of %v has another topic id", tp)
 	}
 	for at := source.start; at < end; at++ {
 		ours, theirs := l.records[at], source.records[at]
-		if ours != theirs && (tp.Topic != compacted || !l.hasReplaced(at, theirs.key) && !source.hasReplaced(at, ours.key)) {
+		kept := 0 < source.keptSince && source.keptSince < theirs.time
+		if ours != theirs && (tp.Topic != compacted || kept || !l.hasReplaced(at, theirs.key) && !source.hasReplaced(at, ours.key)) {
 			return fmt.Errorf("at offset %d of %v, the copy has %+v, and its source %+v", at, tp, ours, theirs)
 		}
 	}
@@ -170,7 +175,7 @@ func (p *pair) glance() {
 // keep notes that a cluster has served records of the other one.
 func (l *ledger) keep(served map[int]place) {
 	for number, at := range served {
-		*l.entry(number) = write{to: at.TP, key: l.entry(number).key, copied: at.Topic != compacted}
+		*l.entry(number) = write{to: at.TP, key: l.entry(number).key, copied: at.Topic != compacted && at.Topic != expiring}
 	}
 }
 
@@ -242,6 +247,9 @@ func (p *pair) handOver(source, copies logs, shown proof, force bool) error {
 		case c.end != cut && !(tp.Topic == transacted && c.end > cut && c.onlyMarkersFrom(cut)):
 			return fmt.Errorf("law (g): %v ends at %d, but the proof says %d", tp, c.end, cut)
 		default:
+			if tp.Topic == expiring { // after the promotion, its own retention no longer waits for the source
+				l.start = max(l.start, c.start)
+			}
 			if err := c.agrees(l, tp, cut); err != nil {
 				return fmt.Errorf("law (g): %w", err)
 			}
@@ -259,7 +267,7 @@ func (p *pair) handOver(source, copies logs, shown proof, force bool) error {
 	}
 	for number := range copies.writes() {
 		w := *from.entry(number)
-		w.excused, w.uploaded, w.at = false, false, time.Now()
+		w.excused, w.uploaded, w.at = w.to.Topic == expiring, false, time.Now()
 		*to.entry(number), to.deleted = w, except(to.deleted, w.topicID)
 	}
 	from.forget(func(topic string) bool { return from.frozen(topic) && !to.owns(topic) })

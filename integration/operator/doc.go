@@ -9,6 +9,7 @@
 //   - (e) The records of a tiered topic move to the bucket, where no loss of disks and no election excuses them. A drill serves them too.
 //     In the end the bucket has no orphan.
 //   - (f) A mirror reaches the records of its source at the same offsets, and the offset of its group. It stops only after a loss or a deletion.
+//     It has each record that a new policy or retention lets the source keep.
 //     What the copy has served stays, or is kept and named after the operator has asked for a new copy.
 //   - (g) A promotion succeeds when it is repeated. Then law (a) holds in the new cluster for all that the old one serves; after a forced one,
 //     for all that was copied.

@@ -34,6 +34,9 @@ func GeneratePair(seed uint64, tiered bool) Script {
 		p.age(p.standby)
 		p.standby.topics, p.paused, p.promoted = slices.Clone(p.home.topics), false, nil
 		for range 6/moves + r.IntN(3) {
+			if r.IntN(4) == 0 {
+				p.add(Step{Action: []string{"policy", "retention", "retention"}[r.IntN(3)]})
+			}
 			if r.IntN(3) == 0 {
 				p.steer()
 			} else {

@@ -28,6 +28,9 @@ const (
 	schemas    = "_schemas"
 )
 
+// expiring is the only topic with a short retention. Law (a) does not hold for it.
+const expiring = "clicks"
+
 const group, clerk = "billing", "clerk"
 
 // duty says which topics are a cluster's own. The others are copies, or have moved away.
@@ -139,7 +142,7 @@ func (l *load) produce(ctx context.Context, name string, node *kgo.Broker) (know
 		}
 		topic := kmsg.ProduceRequestTopic{Topic: *t.Topic, TopicID: t.TopicID}
 		for _, p := range t.Partitions {
-			w := write{to: txncheck.TP{Topic: *t.Topic, Partition: p.Partition}, topicID: t.TopicID, step: l.step}
+			w := write{to: txncheck.TP{Topic: *t.Topic, Partition: p.Partition}, topicID: t.TopicID, step: l.step, excused: *t.Topic == expiring}
 			if known = append(known, w.to); !strings.HasSuffix(name, fmt.Sprint(" ", p.Leader)) {
 				continue
 			}

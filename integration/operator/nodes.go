@@ -151,6 +151,9 @@ func (w *world) options(n *node) process.Options {
 	if w.pair != nil {
 		properties = append(properties, "blumfeld.mirror.allowed.hosts="+o.Host+"/16", "transaction.abort.timed.out.transaction.cleanup.interval.ms=2000")
 	}
+	if w.pair != nil && !w.script.Setup.Tiered { // a tier sets these too
+		properties = append(properties, "log.retention.check.interval.ms=2000", "log.initial.task.delay.ms=0")
+	}
 	if w.script.Setup.Static && !n.fromBucket {
 		var voters []string
 		for _, v := range w.nodes[:staticVoters] {

@@ -21,6 +21,14 @@ type pair struct {
 	paused bool
 	anew   []string // the topics that the operator has had copied anew since the last check
 	commit int      // the group's write that the standby had at the last check
+
+	cleaning cleaning
+}
+
+// cleaning is what the operator has last asked of the source's topics.
+type cleaning struct {
+	keepsKeys, expires bool
+	keptSince          int64 // ms; the source compacts no later record. 0: unknown
 }
 
 // mirrorActions are those of a history with two clusters. Their nodes are the standby's.
@@ -31,6 +39,10 @@ func mirrorActions() []action {
 		{usage: "pause", both: (*pair).steer},
 		{usage: "resume", both: (*pair).steer},
 		{usage: "resync TOPIC", both: (*pair).steer},
+		// The source changes between compact and delete.
+		{usage: "policy", both: (*pair).changePolicy},
+		// The source gets a topic whose records expire after seconds. Each further step lifts this limit, or sets it again.
+		{usage: "retention", both: (*pair).changeRetention},
 		// A promotion first meets the faults that there are. It includes a check, and is then repeated.
 		{usage: "promote-topic TOPIC", both: (*pair).promote},
 		// These nodes are killed during the command.
@@ -175,6 +187,42 @@ func (p *pair) steer(step Step) (err error) {
 	return err
 }
 
+func (p *pair) changePolicy(Step) error {
+	c := &p.cleaning
+	if !p.home.load.owns(compacted) {
+		return errors.New("the topic is in the other cluster")
+	}
+	c.keepsKeys, c.keptSince = !c.keepsKeys, 0
+	if !c.keepsKeys {
+		return p.changeSource("alter", compacted, "--yes", "cleanup.policy=compact")
+	}
+	err := p.changeSource("alter", compacted, "--yes", "cleanup.policy=delete")
+	if err == nil {
+		c.keptSince = time.Now().UnixMilli()
+	}
+	p.writeFor(6 * time.Second)
+	return err
+}
+
+func (p *pair) changeRetention(Step) error {
+	const short = "retention.ms=8000"
+	defer p.writeFor(10 * time.Second)
+	if p.cleaning.expires = !p.cleaning.expires; !p.cleaning.expires {
+		return p.changeSource("alter", expiring, "--yes", "retention.ms=-1")
+	}
+	return errors.Join(p.changeSource("create", "--if-not-exists", expiring+",segment.ms=2000,"+short), p.changeSource("alter", expiring, "--yes", short))
+}
+
+func (p *pair) changeSource(args ...string) (err error) {
+	p.home.underLoad(func() { err = p.home.ask(append([]string{"topic"}, args...)...) })
+	return err
+}
+
+// writeFor gives retention and compaction records and time.
+func (p *pair) writeFor(d time.Duration) {
+	p.home.underLoad(func() { pause(p.home.ctx, d) })
+}
+
 func (p *pair) resync(topic string) error {
 	p.anew = append(p.anew, topic)
 	return p.standby.ask("mirror", "resync", p.name, topic, "--yes")
@@ -200,6 +248,7 @@ func (p *pair) promote(step Step) error {
 	args := except([]string{"mirror", "promote", p.name, step.Topic, "--json"}, "")
 	if force {
 		args = append(args, "--force", "--yes")
+		p.cleaning.keptSince = 0 // the copy may never learn the new policy
 		p.glance()
 		from.underLoad(func() {
 			pause(from.ctx, time.Duration(from.load.rounds%8)*5*time.Millisecond) // within a round
@@ -274,6 +323,6 @@ func (p *pair) swap(force bool) {
 	from.load.txns, from.load.member, to.load.member = nil, nil, nil
 	from.load.duty, to.load.duty = duty{standby: true}, duty{}
 	from.load.close()
-	p.home, p.standby, p.name, p.paused = to, from, "", false
+	p.home, p.standby, p.name, p.paused, p.cleaning = to, from, "", false, cleaning{}
 	p.insist("g", from.leaveGroup)
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"blumfeld/integration/txncheck"
 )
 
 // This file has what an operator does for a mirror during a check. Each remedy needs a cause in the history.
@@ -114,7 +116,15 @@ func (p *pair) tend() (source, copies logs, err error) {
 				return nil, nil, fmt.Errorf("the copy of %s has stopped, and the status of the cluster does not say so", t.Name)
 			}
 			p.glance()
-			return remedy("resync after a stop", lost || len(p.home.load.deleted) > 0, p.resync(t.Name))
+			return remedy("resync after a stop", lost || len(p.home.load.deleted) > 0 || t.Name == expiring, p.resync(t.Name))
+		}
+	}
+	if tp := (txncheck.TP{Topic: expiring}); source[tp] != nil && copies[tp] != nil && copies[tp].start > source[tp].start {
+		if source, err = p.home.readLogs(longRound); err != nil { // its start can have moved since
+			return nil, nil, err
+		}
+		if source[tp] != nil && copies[tp].start > source[tp].start { // another replica can have kept expired records
+			return remedy("resync for the oldest records", lost || len(p.home.nodes) > 1, p.resync(expiring))
 		}
 	}
 	for _, n := range slices.Concat(m.Problems, m.Warnings) {
