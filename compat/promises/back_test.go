@@ -15,28 +15,28 @@ import (
 	"blumfeld/internal/listoffsets"
 )
 
-// TestWayBack lets the released program and today's take turns on one log directory.
+// TestWayBack lets an earlier program and today's take turns on one log directory.
 func TestWayBack(t *testing.T) {
-	released, today := commits["released"].binary, today.binary
+	today := today.binary
 
-	t.Run("two nodes before the format rises", func(t *testing.T) {
-		l := startLedger(t, heldBack(t))
+	fromEach(t, "two nodes before the format rises", func(t *testing.T, old version) {
+		l := startLedger(t, heldBack(t, old))
 		for _, endOld := range []func(...int) error{l.Stop, l.Kill} {
 			for _, endNew := range []func(...int) error{l.Stop, l.Kill} {
 				l.replace(endOld, today)
 				l.change()
-				l.replace(endNew, released)
+				l.replace(endNew, old.binary)
 				l.change()
 			}
 		}
 		l.replace(l.Kill, today)
-		l.raiseFormat()
+		l.raiseFormat(old)
 		l.change()
 		l.replace(l.Kill, today)
 	})
 
-	t.Run("two nodes keep known losses", func(t *testing.T) {
-		l := startLedger(t, heldBack(t))
+	fromEach(t, "two nodes keep known losses", func(t *testing.T, old version) {
+		l := startLedger(t, heldBack(t, old))
 		l.create("short")
 		l.replace(l.Stop, today)
 		l.create("gone")
@@ -50,20 +50,20 @@ func TestWayBack(t *testing.T) {
 			l.wantOffline(topic)
 		}
 		lose("short", today, func() error { return os.Truncate(l.file("short-0/00000000000000000000.log"), 0) })
-		l.replace(l.Kill, released)
+		l.replace(l.Kill, old.binary)
 		l.wantOffline("short")
 		l.replace(l.Stop, today)
 		l.write("hole", "second")
 		l.write("hole", "third")
-		lose("hole", released, func() error { return os.Remove(l.file("hole-0/00000000000000000001.log")) })
+		lose("hole", old.binary, func() error { return os.Remove(l.file("hole-0/00000000000000000001.log")) })
 		l.replace(l.Stop, today)
-		lose("gone", released, func() error { return os.RemoveAll(l.file("gone-0")) })
+		lose("gone", old.binary, func() error { return os.RemoveAll(l.file("gone-0")) })
 		l.replace(l.Kill, today)
 		l.wantOffline("short", "hole", "gone")
-		l.raiseFormat()
+		l.raiseFormat(old)
 		lose("late", today, func() error { return os.RemoveAll(l.file("late-0")) })
 		check(t, l.Kill(0))
-		l.wantRefusal(0, released)
+		l.tryOld(old)
 		l.resume(today)
 		l.wantOffline("short", "hole", "gone", "late")
 
@@ -75,44 +75,55 @@ func TestWayBack(t *testing.T) {
 		l.awaitInSync(l.cl)
 	})
 
-	t.Run("a refused start does no harm", func(t *testing.T) {
-		l := startLedger(t, alone(t))
+	fromEach(t, "a start after the update does no harm", func(t *testing.T, old version) {
+		l := startLedger(t, singleNode(t, old.binary))
 		l.replace(l.Stop, today)
 		for _, end := range []func(...int) error{l.Kill, l.Stop} {
 			l.change()
 			check(t, end(0))
-			l.wantRefusal(0, released)
+			l.tryOld(old)
 			l.resume(today)
 		}
 	})
 
-	t.Run("with a backup from before the update", func(t *testing.T) {
-		l := startLedger(t, alone(t))
+	fromEach(t, "with a backup from before the update", func(t *testing.T, old version) {
+		l := startLedger(t, singleNode(t, old.binary))
 		backup := filepath.Join(t.TempDir(), "backup")
 		for _, end := range []func(...int) error{l.Stop, l.Stop, l.Kill} {
-			l.onNode(released, "backup", backup)
+			l.onNode(old.binary, "backup", backup)
 			l.replace(end, today)
-			l.changeRecords() // the released program restores no backup with an earlier topic of the same name
+			l.changeRecords() // format 4 restores no backup with an earlier topic of the same name
 			check(t, l.Stop(0))
-			check(t, os.RemoveAll(l.file("__cluster_metadata-0"))) // the released program has no --replace
-			l.onNode(released, "restore", backup)
-			l.resume(released)
+			check(t, os.RemoveAll(l.file("__cluster_metadata-0"))) // format 4 has no --replace
+			l.onNode(old.binary, "restore", backup)
+			l.resume(old.binary)
 			l.change()
 		}
 
 		check(t, l.Kill(0))
 		l.onNode(today, "restore", "--replace", backup)
-		l.wantRefusal(0, released)
+		l.tryOld(old)
 		l.resume(today)
 	})
 }
 
 // raiseFormat updates the controller of heldBack.
-func (l *ledger) raiseFormat() {
+func (l *ledger) raiseFormat(old version) {
 	check(l.t, l.Stop(1))
 	l.Options[1].Binary = today.binary
 	check(l.t, l.Start(l.t.Context(), 1))
-	l.awaitFormat()
+	l.awaitFormat(old)
+}
+
+// tryOld starts the stopped broker with the old program, which must refuse a newer format, and else have all records. It leaves it stopped.
+func (l *ledger) tryOld(old version) {
+	l.t.Helper()
+	if old.raised() {
+		l.wantRefusal(0, old.binary)
+		return
+	}
+	l.resume(old.binary)
+	check(l.t, l.Stop(0))
 }
 
 func (l *ledger) wantOffline(topics ...string) {
@@ -128,10 +139,8 @@ func (l *ledger) wantOffline(topics ...string) {
 
 // TestJoin lets each version join the other one.
 func TestJoin(t *testing.T) {
-	released := commits["released"].binary
-
-	t.Run("nodes of both versions before the format rises", func(t *testing.T) {
-		options := must(process.Joined(released, t.TempDir(), 4))(t)
+	fromEach(t, "nodes of both versions before the format rises", func(t *testing.T, old version) {
+		options := must(process.Joined(old.binary, t.TempDir(), 4))(t)
 		options[1].Binary = today.binary
 		n := startNodes(t, options[:3])
 		options[3].Join = options[1].Addr()
@@ -148,7 +157,7 @@ func TestJoin(t *testing.T) {
 		n := startNodes(t, options[:1])
 		check(t, n.WriteToken(t.Context(), 0))
 		old := options[1]
-		old.Binary = released
+		old.Binary = ofFormat(today.format - 1).binary
 		if exit := must(process.Run(limited(t), old))(t); exit.Code == 0 || !strings.Contains(exit.Stderr, "give it the version of the other nodes") {
 			t.Fatalf("exit code %d, want a refusal before the node is a member\n%s", exit.Code, exit.Stderr)
 		}

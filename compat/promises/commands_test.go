@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -91,7 +93,9 @@ func (f facts) addJSON(t *testing.T, name, text string) {
 			return
 		case map[string]any:
 			for key, field := range value {
-				add(path+"."+key, field)
+				if key != "rebalance_ms" && key != "empty_ms" { // they are left out if no millisecond has passed
+					add(path+"."+key, field)
+				}
 			}
 		case []any:
 			for _, element := range value {
@@ -109,7 +113,7 @@ func (f facts) addJSON(t *testing.T, name, text string) {
 	}
 }
 
-// Each line of a script has an exit code, a command, and perhaps its input.
+// Each line of a script has an exit code, a command, and perhaps its input. The code ? depends on how full the disk is.
 const (
 	nodeScript = `0 topic create brief:2,retention.ms=86400000
 		0 topic add-partitions brief 1
@@ -120,6 +124,7 @@ const (
 		1 search orders nothing-has-this
 		0 topic list
 		0 topic describe orders
+		0 topic describe archive
 		4 topic describe unknown
 		0 group list
 		0 group describe classic
@@ -127,6 +132,7 @@ const (
 		0 group describe share
 		0 group describe streams
 		0 group reset brief --create --topic brief --to earliest --yes
+		0 group delete-offsets committed --topic orders --yes
 		0 group delete brief --yes
 		0 topic trim brief --all --yes
 		2 topic delete brief
@@ -146,6 +152,9 @@ const (
 		0 schema register brief - --format avro < "int"
 		0 schema check brief - --format avro < "long"
 		1 schema check brief - --format avro < "string"
+		0 schema compatibility brief NONE
+		0 schema compatibility brief
+		0 schema mode brief
 		0 schema get shop-basket-value
 		0 schema get --id 1
 		0 schema list
@@ -156,6 +165,8 @@ const (
 		0 cluster config set log.cleaner.threads=2 --yes
 		0 cluster config unset log.cleaner.threads --yes
 		0 cluster controllers
+		0 cluster strays
+		0 cluster strays delete 1 --yes
 		0 cluster dirs
 		0 cluster dirs orders
 		0 cluster transactions --all
@@ -163,6 +174,36 @@ const (
 		0 cluster features
 		0 cluster features downgrade streams.version=0 --yes
 		0 cluster features upgrade --yes`
+	mirrorScript = `0 mirror create main --from SOURCE --dry-run
+		0 mirror create main --from SOURCE --yes
+		0 mirror status main --wait --partitions
+		0 mirror list
+		0 mirror acls main
+		0 mirror pause main
+		0 mirror resume main
+		0 mirror alter main --rate 50MB
+		0 mirror resync main orders --dry-run
+		0 mirror promote main --dry-run
+		0 mirror promote main --fence ADMIN --yes
+		0 mirror unfence main --from-config ADMIN
+		0 mirror delete main --yes
+		4 mirror status main`
+	faultScript = `? doctor
+		0 topic create orders
+		0 fault add delay=1ms --topic orders --on produce
+		0 produce orders < {"value":"apples"}
+		0 fault wait
+		0 fault list
+		0 fault clear
+		0 reset keep-users
+		0 reset
+		4 topic describe orders`
+	// profileScript has neither exit codes nor --json. Only the released program runs it.
+	profileScript = `profile add prod -b one.example:9092 --user ann
+		profile add brief -b two.example:9092
+		profile delete brief
+		profile use prod
+		profile list`
 	clusterScript = `0 topic create orders:6:1
 		0 cluster move orders --to 1 --yes
 		0 cluster balance --dry-run
@@ -176,20 +217,19 @@ const (
 		1 cluster controllers add 5 FREE`
 )
 
-// play runs a script with the program of the nodes, and adds the form of each output.
-func (n *nodes) play(f facts, script string) {
-	free := process.Options{Port: must(process.FreePort())(n.t)}.Addr()
+// play runs a script with the program of the nodes, and adds the form of each output. `words` are pairs of a word and its replacement.
+func (n *nodes) play(f facts, script string, words ...string) {
 	for line := range strings.Lines(script) {
 		want, line, _ := strings.Cut(strings.TrimSpace(line), " ")
 		command, input, _ := strings.Cut(line, " < ")
-		out, err := n.command(limited(n.t), n.Options[0].Binary, 0, input, strings.Replace(command, "FREE", free, 1))
+		out, err := n.command(limited(n.t), n.Options[0].Binary, 0, input, strings.NewReplacer(words...).Replace(command))
 		code := 0
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 			code = exit.ExitCode()
 		} else {
 			check(n.t, err)
 		}
-		if strconv.Itoa(code) != want {
+		if strconv.Itoa(code) != want && want != "?" {
 			n.t.Errorf("%s %s: exit code %d, want %s: %v\n%s", n.Options[0].Binary, line, code, want, err, out)
 		}
 		f.addJSON(n.t, line, out)
@@ -200,7 +240,7 @@ func (n *nodes) play(f facts, script string) {
 func commandJSON(t *testing.T, d *data) facts {
 	withJSON, _, _ := strings.Cut(readFile(t, commits["released"].source, "docs/commands.md"), "## Commands for one node")
 	for command := range listedCommands(withJSON) {
-		if !strings.Contains(nodeScript+clusterScript+withoutNode4, " "+command) {
+		if !strings.Contains(nodeScript+mirrorScript+faultScript+clusterScript+withoutNode4, " "+command) && !strings.Contains(profileScript, command) {
 			t.Errorf("no script has the command %q", command)
 		}
 	}
@@ -224,6 +264,55 @@ func clusterJSON(t *testing.T, v version) facts {
 		out, _ := n.command(limited(t), v.binary, 0, "", "cluster controllers")
 		return strings.Contains(out, `"id":4,"state":"missing"`)
 	})
-	n.play(f, withoutNode4)
+	n.play(f, withoutNode4, "FREE", process.Options{Port: must(process.FreePort())(t)}.Addr())
 	return f
+}
+
+// mirrorJSON has the form of the output of a mirror's whole life.
+func mirrorJSON(t *testing.T, v version) facts {
+	source, n := startNodes(t, singleNode(t, commits["released"].binary, withACLs...)), startNodes(t, singleNode(t, v.binary, withACLs...))
+	for _, line := range []string{"topic create orders", "acl add shop all topic:orders", "acl add shop read topic:*", "produce orders",
+		"group reset billing --create --topic orders --to latest --yes"} {
+		source.run(`{"value":"apples"}`, line)
+	}
+	admin := filepath.Join(t.TempDir(), "admin.properties")
+	check(t, os.WriteFile(admin, []byte("bootstrap.servers="+source.addrs[0]), 0o600))
+	f := facts{}
+	n.play(f, mirrorScript, "SOURCE", source.addrs[0], "ADMIN", admin)
+	return f
+}
+
+// faultJSON has the form of the commands and the routes for tests.
+func faultJSON(t *testing.T, v version) facts {
+	n := startNodes(t, singleNode(t, v.binary, "--faults"))
+	f := facts{}
+	for _, r := range []struct {
+		status             int
+		method, path, body string
+	}{
+		{http.StatusCreated, "POST", "/faults", `{"rule":"evict --group billing"}`}, {http.StatusBadRequest, "POST", "/faults?wrong", `{}`},
+		{http.StatusOK, "GET", "/faults", ""}, {http.StatusOK, "GET", "/faults/1", ""}, {http.StatusOK, "DELETE", "/faults/1", ""},
+		{http.StatusOK, "POST", "/reset", ""},
+	} {
+		f.addJSON(t, r.method+" "+r.path, n.ask(r.status, 0, r.method, r.path, r.body))
+	}
+	n.play(f, faultScript)
+	return f
+}
+
+// testProfiles lets both versions list the profiles that the released one has saved.
+func testProfiles(t *testing.T) {
+	released := commits["released"].binary
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	for line := range strings.Lines(profileScript) {
+		cmd := exec.CommandContext(t.Context(), released, strings.Fields(line)...)
+		cmd.Stdin = strings.NewReader("apples and pears")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", line, err, out)
+		}
+	}
+	list := func(binary string) facts {
+		return matches(`"(\w+)":("[^"]*"|\w+)`, output(t, ".", binary, "profile", "list", "--json"))
+	}
+	check(t, list(released).keptIn(list(today.binary)))
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -16,7 +17,10 @@ import (
 )
 
 // version is the source and the broker of a commit, or of today.
-type version struct{ source, binary string }
+type version struct {
+	source, binary string
+	format         int // that it writes
+}
 
 var (
 	today   = version{source: "../.."}
@@ -48,10 +52,46 @@ func build(dir string) error {
 	}
 	for line := range strings.Lines(string(out)) {
 		name, source, _ := strings.Cut(strings.TrimSpace(line), " ")
-		commits[name] = version{source, filepath.Join(source, "blumfeld")}
+		v := version{source: source, binary: filepath.Join(source, "blumfeld")}
+		if _, err := fmt.Sscanf(name, "format-%d", &v.format); err != nil {
+			if v.format, err = newestFormat(source); err != nil {
+				return err
+			}
+		}
+		commits[name] = v
+	}
+	if today.format, err = newestFormat(today.source); err != nil {
+		return err
+	}
+	for format := 1; format <= max(commits["released"].format, today.format-1); format++ {
+		if ofFormat(format).binary == "" {
+			return fmt.Errorf("the file `commits` lacks the line format-%d", format)
+		}
 	}
 	today.binary, err = process.Build(context.Background(), dir, "-ldflags=-w") // -w halves the time of the linker
 	return err
+}
+
+func newestFormat(source string) (int, error) {
+	text, err := os.ReadFile(filepath.Join(source, "controller/metadata/format.go"))
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(matches(`(NewestFormat) += Format(\d+)`, string(text))["NewestFormat"])
+}
+
+func ofFormat(format int) version { return commits[fmt.Sprint("format-", format)] }
+
+// raised reports whether an update from v raises the format, and so locks v out.
+func (v version) raised() bool { return v.format < today.format }
+
+// fromEach runs a test with each version that has joined clusters: the released one, and the last of each earlier format from 4 on.
+func fromEach(t *testing.T, name string, test func(t *testing.T, old version)) {
+	released := commits["released"]
+	for format := 4; format < released.format; format++ {
+		t.Run(fmt.Sprint(name, " from format ", format), func(t *testing.T) { test(t, ofFormat(format)) })
+	}
+	t.Run(name, func(t *testing.T) { test(t, released) })
 }
 
 // output runs a command in a folder, and returns its standard output.

@@ -23,11 +23,10 @@ import (
 	"blumfeld/integration/wait"
 )
 
-// updateJoined updates three joined nodes from the released version, while clients write, register schemas and search through each node.
-func updateJoined(t *testing.T, args ...string) {
-	old := commits["released"].binary
+// updateJoined updates three joined nodes from an old version, while clients write, register schemas and search through each node.
+func updateJoined(t *testing.T, old version, args ...string) {
 	args = append(process.Overrides("blumfeld.balance.enable=false"), args...) // or the cluster would undo the choice of a leader
-	j := startJoined(t, must(process.Joined(old, t.TempDir(), 3, args...))(t))
+	j := startJoined(t, old, must(process.Joined(old.binary, t.TempDir(), 3, args...))(t))
 	for _, step := range []struct {
 		node    int
 		program string
@@ -35,7 +34,7 @@ func updateJoined(t *testing.T, args ...string) {
 	}{
 		{0, today.binary, j.Stop},
 		{1, today.binary, j.Kill},
-		{0, old, j.Kill}, // the others must not rely on what this node understood before
+		{0, old.binary, j.Kill}, // the others must not rely on what this node understood before
 		{2, today.binary, j.Stop},
 		{0, today.binary, j.Stop},
 	} {
@@ -49,7 +48,7 @@ func updateJoined(t *testing.T, args ...string) {
 			j.workUnder(leader)
 		}
 	}
-	j.awaitFormat()
+	j.awaitFormat(old)
 	j.comeBack(j.crash, j.All()...)
 	j.workUnder(0)
 	j.check()
@@ -58,11 +57,12 @@ func updateJoined(t *testing.T, args ...string) {
 // joined is a joined cluster with its clients.
 type joined struct {
 	*nodes
+	old     version
 	cl      *kgo.Client
 	writers *writers
 	end     func()
 
-	returning [3]atomic.Bool // from the restart of a released node until it has served each client
+	returning [3]atomic.Bool // from the restart of a node of format 4 until it has served each client
 
 	mu       sync.Mutex
 	schemas  [3][]registered // that each node has acknowledged
@@ -78,8 +78,8 @@ type registered struct {
 // searched is the number of partitions of the topic haystack. Each has one needle.
 const searched = 6
 
-func startJoined(t *testing.T, options []process.Options) *joined {
-	j := &joined{nodes: startNodes(t, options)}
+func startJoined(t *testing.T, old version, options []process.Options) *joined {
+	j := &joined{nodes: startNodes(t, options), old: old}
 	j.cl = j.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	j.createTopic(j.cl, "replicated", 1, "min.insync.replicas", "2")
 	j.createTopic(j.cl, "haystack", searched)
@@ -119,7 +119,7 @@ func startJoined(t *testing.T, options []process.Options) *joined {
 // comeBack starts some nodes, and waits until they have caught up.
 func (j *joined) comeBack(start func(), nodes ...int) {
 	for _, i := range nodes {
-		j.returning[i].Store(j.Options[i].Binary != today.binary)
+		j.returning[i].Store(j.Options[i].Binary == ofFormat(4).binary)
 		defer j.returning[i].Store(false)
 	}
 	start()
@@ -149,10 +149,10 @@ func (j *joined) registerNext(ctx context.Context, node, round int) error {
 	return nil
 }
 
-// search uses the old and the new command in turn. It may fail, but it must not succeed with a wrong result. Only a released node that has
+// search uses the old and the new command in turn. It may fail, but it must not succeed with a wrong result. Only a node of format 4 that has
 // just returned may miss records: it searches its own replicas up to a high watermark that can still be old.
 func (j *joined) search(ctx context.Context, node, round int) error {
-	out, err := j.command(ctx, []string{commits["released"].binary, today.binary}[round%2], node, "", "search haystack needle")
+	out, err := j.command(ctx, []string{j.old.binary, today.binary}[round%2], node, "", "search haystack needle")
 	if err != nil {
 		return err
 	}

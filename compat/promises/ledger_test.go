@@ -32,12 +32,9 @@ type entry struct {
 	key, value string
 }
 
-// alone returns a released node. Its update raises the format.
-func alone(t *testing.T) []process.Options { return singleNode(t, commits["released"].binary) }
-
-// heldBack returns a released broker, and a released controller that keeps the format from rising.
-func heldBack(t *testing.T) []process.Options {
-	return must(process.ClusterWithControllers(commits["released"].binary, t.TempDir(), 1, 1))(t)
+// heldBack returns a broker, and a controller that keeps the format from rising.
+func heldBack(t *testing.T, old version) []process.Options {
+	return must(process.ClusterWithControllers(old.binary, t.TempDir(), 1, 1))(t)
 }
 
 func startLedger(t *testing.T, options []process.Options) *ledger {
@@ -55,9 +52,9 @@ func startLedger(t *testing.T, options []process.Options) *ledger {
 	return l
 }
 
-// with returns the broker's options for a program. Only the released one needs a checkpoint to remember DeleteRecords.
+// with returns the broker's options for a program. Only that of format 4 needs a checkpoint to remember DeleteRecords.
 func (l *ledger) with(o process.Options, program string) process.Options {
-	if o.Binary, o.Args = program, l.args; program != today.binary {
+	if o.Binary, o.Args = program, l.args; program == ofFormat(4).binary {
 		o.Args = slices.Concat(l.args, process.Overrides("log.flush.offset.checkpoint.interval.ms=100"))
 	}
 	return o
@@ -103,7 +100,7 @@ func (l *ledger) changeRecords() {
 		Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: start}}}}})
 	wait.Until(l.t, "the checkpoint of the log start offset", func() bool {
 		checkpoint, _ := os.ReadFile(l.file("log-start-offset-checkpoint"))
-		return l.Options[0].Binary == today.binary || strings.Contains(string(checkpoint), fmt.Sprintf("trimmed 0 %d\n", start))
+		return l.Options[0].Binary != ofFormat(4).binary || strings.Contains(string(checkpoint), fmt.Sprintf("trimmed 0 %d\n", start))
 	})
 }
 

@@ -14,12 +14,12 @@ import (
 	"blumfeld/integration/process"
 )
 
-// TestKilledMigration kills the first run of today's program after its first step, then after its second one, and so on.
+// TestKilledMigration kills the first run of today's program on logs without a manifest after its first step, then after its second one, and so on.
 func TestKilledMigration(t *testing.T) {
-	released := commits["released"].binary
+	old := ofFormat(4)
 	t.Run("single nodes", func(t *testing.T) {
 		for steps, reached := 1, true; reached; steps++ {
-			l := startLedger(t, alone(t))
+			l := startLedger(t, singleNode(t, old.binary))
 			check(t, []func(...int) error{l.Stop, l.Kill}[steps%2](0))
 			reached = l.killAfter(steps)
 			l.resume(today.binary)
@@ -27,16 +27,16 @@ func TestKilledMigration(t *testing.T) {
 		}
 	})
 	t.Run("two nodes", func(t *testing.T) {
-		l := startLedger(t, heldBack(t))
+		l := startLedger(t, heldBack(t, old))
 		for steps, reached := 1, true; reached; steps++ {
 			check(t, l.Stop(0))
 			reached = l.killAfter(steps)
-			l.resume(released)
+			l.resume(old.binary)
 			l.change()
 			check(t, l.Kill(0))
 			l.killAfter(steps)
 			l.resume(today.binary)
-			l.replace(l.Kill, released)
+			l.replace(l.Kill, old.binary)
 		}
 	})
 }

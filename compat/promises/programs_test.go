@@ -5,6 +5,7 @@ package promises
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"regexp"
@@ -23,6 +24,7 @@ func TestPrograms(t *testing.T) {
 	for name, describe := range map[string]func(*testing.T, version) facts{
 		"commands and flags": commands, "names of variables and JSON fields": namesInSource, "declared metrics": declaredMetrics,
 		"chart values": chartValues, "container variables": containerVariables, "test packages": testPackages,
+		"JSON of faults and resets": faultJSON,
 	} {
 		t.Run(name, func(t *testing.T) { check(t, describe(t, released).keptIn(describe(t, today))) })
 	}
@@ -31,10 +33,23 @@ func TestPrograms(t *testing.T) {
 		check(t, exportedNames(loadPackages(t, released), now).keptIn(exportedNames(now, now)))
 	})
 
+	// Some fields depend on how far the copy has come. So a field is gone only if the released version always has it, and today's never.
+	t.Run("JSON of mirrors", func(t *testing.T) {
+		always, ever := mirrorJSON(t, released), mirrorJSON(t, today)
+		for runs := 1; runs < 5 && always.keptIn(ever) != nil; runs++ {
+			again := mirrorJSON(t, released)
+			maps.DeleteFunc(always, func(name, _ string) bool { _, has := again[name]; return !has })
+			maps.Copy(ever, mirrorJSON(t, today))
+		}
+		check(t, always.keptIn(ever))
+	})
+	t.Run("profiles", testProfiles)
 	t.Run("JSON of commands for four nodes", func(t *testing.T) { check(t, clusterJSON(t, released).keptIn(clusterJSON(t, today))) })
 
 	start := func(v version) *data {
-		return startFilled(t, singleNode(t, v.binary, append(debugAddress(t), withACLs...)...)).addFormat4()
+		d := startFilled(t, withTier(t, singleNode(t, v.binary, append(debugAddress(t), withACLs...)...))).addFormat4()
+		startArchive(d.nodes)
+		return d
 	}
 	before, now := start(released), start(today)
 	// The order is fixed, because requests change the data and make metrics appear.
@@ -171,7 +186,7 @@ func routes(t *testing.T, d *data) facts {
 			if strings.Contains(m[2], "group") || m[2] == "/reset" {
 				url = strings.Replace(url, "name=orders", "name=no+members", 1)
 			}
-			if m[2] == "/subject" || m[2] == "/schema" || m[2] == "/difference" {
+			if m[2] == "/subject" || m[2] == "/subject-settings" || m[2] == "/schema" || m[2] == "/difference" {
 				url = strings.Replace(url, "name=orders", "name=shop-value&version=2", 1)
 			}
 			resp := request(t, method, url)
@@ -203,7 +218,7 @@ func testPackages(t *testing.T, v version) facts {
 	for file, declaration := range map[string]string{
 		"python/METADATA":         `^Name: .*`,
 		"python/entry_points.txt": `^\S.*`,
-		"python/__init__.py":      `^(def [a-z]|class [A-Z])\w*`,
+		"python/__init__.py":      `^(def [a-z]\w*|class [A-Z]\w*|    def [a-z]\w*\(self.*\))`,
 		"node/package.json":       `^  "name": "[^"]*"`,
 		"node/index.d.ts":         `^ *[a-z].*`,
 		"java/pom.xml":            `^  <(groupId|artifactId)>.*`,

@@ -23,18 +23,18 @@ import (
 // TestStoredData fills a broker of each earlier format and kills it. Today's broker must answer as the old one did, also after
 // another kill, and the clients must be able to continue.
 func TestStoredData(t *testing.T) {
-	for _, name := range slices.Sorted(maps.Keys(commits)) {
-		var format int
-		if _, err := fmt.Sscanf(name, "format-%d", &format); err != nil {
-			continue
-		}
-		old := commits[name].binary
+	for format := 1; format <= commits["released"].format; format++ {
+		name, old := fmt.Sprint("format-", format), ofFormat(format).binary
 		if format < 4 {
 			t.Run(name, func(t *testing.T) { startFilled(t, singleNode(t, old)).wantKept() })
 			continue
 		}
 		t.Run(name, func(t *testing.T) { startFilled(t, singleNode(t, old, withACLs...)).addFormat4().wantKept() })
 		t.Run(name+" with logins", func(t *testing.T) { startFilled(t, singleNode(t, old, withLogins...)).addFormat4().wantKept() })
+		if format >= 5 {
+			t.Run(name+" with a tier and a mirror", func(t *testing.T) { wantArchiveKept(t, ofFormat(format)) })
+			t.Run(name+" from the bucket alone", func(t *testing.T) { wantBucketKept(t, ofFormat(format)) })
+		}
 		t.Run(name+" on three joined nodes", func(t *testing.T) {
 			options := must(process.Joined(old, t.TempDir(), 4, withLogins...))(t)
 			d := startFilled(t, options[:3]).addFormat4()

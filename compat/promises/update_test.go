@@ -25,66 +25,67 @@ import (
 
 var seed = flag.Uint64("seed", 1, "seed of the random choices of the clients; 0: a random seed")
 
-var formatRaised = regexp.MustCompile(`the cluster now uses a newer format.* format=5\b`)
-
 // TestUpdate updates the nodes of a cluster to today's version, one after the other, while clients work. At the end all nodes are killed. No
 // acknowledged record, transaction, committed offset or schema may be lost.
 //
-// A node can go back as long as another node has the old program, and the format rises with the last update.
+// A node can go back as long as another node has the old program. If today's format is newer, it rises with the last update.
 func TestUpdate(t *testing.T) {
-	old, released, today := commits["format-3"].binary, commits["released"].binary, today.binary
+	today := today.binary
 	args := append(process.Overrides(append(members.BrokerSettings(true), "group.min.session.timeout.ms=1000",
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms=500", "log.segment.bytes=1048576")...), "--log-level", "info")
 
+	third := ofFormat(3)
 	t.Run("three nodes from format 3", func(t *testing.T) {
-		u := startUpdate(t, must(process.Cluster(old, t.TempDir(), 3, args...))(t))
+		u := startUpdate(t, third, must(process.Cluster(third.binary, t.TempDir(), 3, args...))(t))
 		u.replace(0, today, u.Stop)
 		u.replace(1, today, u.Kill)
-		u.replace(0, old, u.Kill)
+		u.replace(0, third.binary, u.Kill)
 		u.replace(2, today, u.Stop)
-		u.replace(1, old, u.Stop)
+		u.replace(1, third.binary, u.Stop)
 		u.replace(0, today, u.Stop)
 		u.finish(1, u.Stop)
 	})
 	t.Run("six nodes with one role each from format 3", func(t *testing.T) { // the nodes 0 to 2 are brokers, the others are controllers
-		u := startUpdate(t, must(process.ClusterWithControllers(old, t.TempDir(), 3, 3, args...))(t))
+		u := startUpdate(t, third, must(process.ClusterWithControllers(third.binary, t.TempDir(), 3, 3, args...))(t))
 		for _, i := range []int{0, 3, 1, 4, 2} {
 			u.replace(i, today, u.Stop)
 		}
-		u.replace(4, old, u.Kill)
+		u.replace(4, third.binary, u.Kill)
 		u.replace(5, today, u.Stop)
 		u.finish(4, u.Stop)
 	})
 	t.Run("a single node from format 3", func(t *testing.T) {
-		u := startUpdate(t, singleNode(t, old, args...))
+		u := startUpdate(t, third, singleNode(t, third.binary, args...))
 		u.finish(0, u.Kill)
 	})
 
-	t.Run("a single node", func(t *testing.T) {
-		u := startUpdate(t, singleNode(t, released, args...))
+	fromEach(t, "a single node", func(t *testing.T, old version) {
+		u := startUpdate(t, old, singleNode(t, old.binary, args...))
 		u.finish(0, u.Kill)
 	})
-	t.Run("three nodes", func(t *testing.T) {
-		u := startUpdate(t, must(process.Cluster(released, t.TempDir(), 3, args...))(t))
+	fromEach(t, "three nodes", func(t *testing.T, old version) {
+		u := startUpdate(t, old, must(process.Cluster(old.binary, t.TempDir(), 3, args...))(t))
 		u.replace(0, today, u.Stop)
 		u.replace(1, today, u.Kill)
-		u.replace(0, released, u.Kill)
+		u.replace(0, old.binary, u.Kill)
 		u.replace(2, today, u.Stop)
-		u.replace(1, released, u.Stop)
+		u.replace(1, old.binary, u.Stop)
 		u.replace(0, today, u.Kill)
 		u.finish(1, u.Stop)
 	})
-	t.Run("three joined nodes", func(t *testing.T) { updateJoined(t) })
-	t.Run("three joined nodes with logins", func(t *testing.T) { updateJoined(t, withLogins...) })
+	fromEach(t, "three joined nodes", func(t *testing.T, old version) { updateJoined(t, old) })
+	fromEach(t, "three joined nodes with logins", func(t *testing.T, old version) { updateJoined(t, old, withLogins...) })
 }
 
 // update is a cluster during an update, with its clients.
 type update struct {
 	*nodes
+	old     version
 	cl      *kgo.Client
 	writers *writers
 	txns    *workload.Run // transactions, also with offsets of groups
 	groups  *members.Run  // groups of all kinds
+	archive *archive      // from format 5 on
 
 	founders []*process.Broker // the first processes, which give a new cluster their own format
 }
@@ -93,14 +94,20 @@ type update struct {
 const idleGroup, idleOffset = "idle", 7
 
 // startUpdate starts the nodes and the clients.
-func startUpdate(t *testing.T, options []process.Options) *update {
+func startUpdate(t *testing.T, old version, options []process.Options) *update {
 	const topic, partitions = "replicated", 6
 	chosen := cmp.Or(*seed, rand.Uint64())
 	t.Logf("-seed %d", chosen)
-	u := &update{nodes: startNodes(t, options)}
+	if old.format >= 5 {
+		options = withTier(t, options)
+	}
+	u := &update{nodes: startNodes(t, options), old: old}
 	u.cl, u.founders = u.client(), slices.Clone(u.Processes)
 	minISR := min(int(u.replicas), 2)
 	topicID := u.createTopic(u.cl, topic, partitions, "min.insync.replicas", fmt.Sprint(minISR))
+	if old.format >= 5 {
+		u.archive = startArchive(u.nodes)
+	}
 	u.writers = startWriters(u.nodes, topic, partitions)
 	u.txns = must(workload.Start(t.Context(), workload.Options{Brokers: u.brokers(), Replicas: u.replicas, MinInsyncReplicas: minISR,
 		Seed: chosen, Count: func(string) {}, Errorf: t.Errorf}))(t)
@@ -135,6 +142,9 @@ func (u *update) work() {
 			u.t.Fatalf("no transaction has ended within %v", wait.Limit)
 		}
 	}
+	if u.archive != nil {
+		u.archive.grow()
+	}
 	u.awaitInSync(u.cl)
 }
 
@@ -144,7 +154,7 @@ func (u *update) replace(i int, program string, end func(...int) error) {
 	u.restart(i, program, end)
 	u.work()
 	for n, b := range u.Processes {
-		if !slices.Contains(u.founders, b) && formatRaised.MatchString(b.Stderr()) {
+		if !slices.Contains(u.founders, b) && hasRaisedFormat(b) {
 			u.t.Fatalf("node %d has raised the format too early", n+1)
 		}
 	}
@@ -165,18 +175,22 @@ func (u *update) restart(i int, program string, end func(...int) error) {
 	check(u.t, u.Start(u.t.Context(), i))
 }
 
-// finish updates the last node. The format must rise, and lock the old program out.
+// finish updates the last node. A newer format must rise, and lock the old program out. With the same format, a node can still go back.
 func (u *update) finish(last int, end func(...int) error) {
-	old := u.Options[last].Binary
 	u.restart(last, today.binary, end)
-	u.awaitFormat()
+	u.awaitFormat(u.old)
 	u.work()
 
 	// The last broker and the last node differ if the nodes have one role each.
 	for _, i := range slices.Compact([]int{int(u.replicas) - 1, len(u.Options) - 1}) {
+		if !u.old.raised() {
+			u.replace(i, u.old.binary, u.Stop)
+			u.replace(i, today.binary, u.Stop)
+			continue
+		}
 		u.restart(i, today.binary, func(...int) error {
 			check(u.t, u.Stop(i))
-			u.wantRefusal(i, old)
+			u.wantRefusal(i, u.old.binary)
 			return nil
 		})
 		u.work()
@@ -184,9 +198,17 @@ func (u *update) finish(last int, end func(...int) error) {
 	u.check()
 }
 
-func (n *nodes) awaitFormat() {
+func hasRaisedFormat(b *process.Broker) bool {
+	return regexp.MustCompile(fmt.Sprintf(`the cluster now uses a newer format.* format=%d\b`, today.format)).MatchString(b.Stderr())
+}
+
+// awaitFormat waits until all nodes have today's format, after an update from `old`.
+func (n *nodes) awaitFormat(old version) {
+	if !old.raised() {
+		return
+	}
 	for i, b := range n.Processes {
-		wait.Until(n.t, fmt.Sprintf("node %d logs the new format", i+1), func() bool { return formatRaised.MatchString(b.Stderr()) })
+		wait.Until(n.t, fmt.Sprintf("node %d logs the new format", i+1), func() bool { return hasRaisedFormat(b) })
 	}
 }
 
@@ -205,6 +227,9 @@ func (u *update) check() {
 	u.crash()
 	u.work()
 	u.writers.check()
+	if u.archive != nil {
+		u.archive.promote()
+	}
 	anomalies := must(u.groups.Finish())(t).Anomalies
 	for _, a := range anomalies[:min(len(anomalies), 20)] {
 		t.Error(a)
