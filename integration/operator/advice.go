@@ -77,7 +77,7 @@ func (a *adviser) follow(s status) {
 	}
 }
 
-// plainAdvice stands in if no node answers, or if the status is that of the released version, which has no commands.
+// plainAdvice stands in if no node answers, or if the status is that of format 4, which has no commands.
 func (a *adviser) plainAdvice(s status) []finding {
 	all := []finding{{Kind: "no advice"}}
 	for _, n := range a.members() {

@@ -137,16 +137,23 @@ func (o *outcome) spawn(ctx context.Context, binary, released string) (err error
 
 var install = sync.OnceValues(exec.Command("../../compat/promises/install").CombinedOutput)
 
-func releasedBinary(t *testing.T) string {
-	if *released != "" {
+// releasedBinary returns the old program of a setup, or "".
+func releasedBinary(t *testing.T, setup Setup) string {
+	name := "released"
+	switch {
+	case !setup.Released:
+		return ""
+	case setup.Format4:
+		name = "format-4"
+	case *released != "":
 		return *released
 	}
 	out, err := install()
 	for line := range strings.Lines(string(out)) {
-		if dir, ok := strings.CutPrefix(strings.TrimSpace(line), "released "); ok {
+		if dir, ok := strings.CutPrefix(strings.TrimSpace(line), name+" "); ok {
 			return filepath.Join(dir, "blumfeld")
 		}
 	}
-	t.Fatalf("no released program; -released can name one: %v\n%s", err, out)
+	t.Fatalf("no program %s; -released can name the released one: %v\n%s", name, err, out)
 	return ""
 }

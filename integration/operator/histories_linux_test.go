@@ -48,7 +48,7 @@ func TestHistories(t *testing.T) {
 // TestSaved replays the histories that have found faults.
 func TestSaved(t *testing.T) { mustPass(t, saved(t, "testdata/*")) }
 
-// TestFindsReleasedFaults proves the machine with two ways in which the released version destroys records. Each new action changes all
+// TestFindsReleasedFaults proves the machine with two ways in which the version of format 4 destroys records. Each new action changes all
 // histories, so the test looks for the first seeds that begin in the right way.
 func TestFindsReleasedFaults(t *testing.T) {
 	for name, beginning := range map[string]string{
@@ -64,9 +64,12 @@ func TestFindsReleasedFaults(t *testing.T) {
 					continue
 				}
 				tries++ // the cluster chooses the places of the replicas
-				o := h.run(t, releasedBinary(t), releasedBinary(t))
+				old := h
+				old.script.Setup.Released, old.script.Setup.Format4 = true, true
+				program := releasedBinary(t, old.script.Setup)
+				o := old.run(t, program, program)
 				o.discard()
-				if t.Logf("released version: %v", o); strings.Contains(o.Failure, "law (a)") && strings.Contains(o.Failure, "on no disk") {
+				if t.Logf("format 4: %v", o); strings.Contains(o.Failure, "law (a)") && strings.Contains(o.Failure, "on no disk") {
 					mustPass(t, []history{h})
 					return
 				}
@@ -104,12 +107,13 @@ func saved(t *testing.T, pattern string) (all []history) {
 
 // mustPass runs histories side by side, and then prints what they have covered.
 func mustPass(t *testing.T, all []history) {
-	today, old := *binary, ""
+	today := *binary
 	if today == "" {
 		today = built.Binary(t)
 	}
-	if slices.ContainsFunc(all, func(h history) bool { return h.script.Setup.Released }) {
-		old = releasedBinary(t)
+	old := map[Setup]string{} // before the first history runs
+	for _, h := range all {
+		old[h.script.Setup] = releasedBinary(t, h.script.Setup)
 	}
 	var (
 		running sync.WaitGroup
@@ -121,7 +125,7 @@ func mustPass(t *testing.T, all []history) {
 		places <- struct{}{}
 		running.Go(func() {
 			defer func() { <-places }()
-			o := h.run(t, today, old)
+			o := h.run(t, today, old[h.script.Setup])
 			mu.Lock()
 			defer mu.Unlock()
 			o.count(counts)

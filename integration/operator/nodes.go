@@ -176,12 +176,14 @@ func (w *world) options(n *node) process.Options {
 	return o
 }
 
+func (w *world) hasFormat4(n *node) bool { return w.script.Setup.Format4 && n.binary == w.Released }
+
 // launch starts the process of a stopped node.
 func (w *world) launch(n *node, more ...string) {
 	w.bury(n)
 	o := w.options(n)
 	o.Args = append(o.Args, more...)
-	if n.binary != w.Released { // it lacks the flag
+	if !w.hasFormat4(n) {
 		o.Args = append(o.Args, "--faults")
 	}
 	w.logf("%v starts at %s %s", n, o.Addr(), strings.Join(more, " "))

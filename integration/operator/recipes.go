@@ -111,7 +111,7 @@ func (w *world) gather(first *node) {
 		}
 		switch n.stale = n != first; {
 		case n == first:
-		case n.binary == w.Released: // its recipe
+		case w.hasFormat4(n): // its recipe
 			w.must(os.RemoveAll(n.path("cluster")))
 		case w.script.Setup.Static && n.id <= staticVoters:
 			_, _ = w.runOn(n, "reset-metadata", "--replace") // what fails here shows in the next check

@@ -21,7 +21,8 @@ type Setup struct {
 	Nodes    int
 	Static   bool // from properties, with the nodes 1 to 3 as controllers; otherwise node 1 begins alone
 	Secure   bool
-	Released bool // the nodes begin with the released version
+	Released bool // the nodes begin with a released version
+	Format4  bool // it is the last one of format 4, which has no faults and no tier
 	Tiered   bool // the nodes share a bucket, and some topics use it
 }
 
@@ -45,7 +46,9 @@ func (s Setup) String() string {
 	if s.Secure {
 		text += " secure"
 	}
-	if s.Released {
+	if s.Format4 {
+		text += " format-4"
+	} else if s.Released {
 		text += " released"
 	}
 	if s.Tiered {
@@ -124,12 +127,14 @@ func Parse(text string) (s Script, err error) {
 }
 
 func parseSetup(words []string) (Setup, error) {
-	const form = `setup ((single 1|joined [2-5])( secure)?|properties [3-5])( released)?( tiered)?`
+	const form = `setup ((single 1|joined [2-5])( secure)?|properties [3-5])( released| format-4)?( tiered)?`
 	if !regexp.MustCompile("^" + form + "$").MatchString(strings.Join(words, " ")) {
 		return Setup{}, errors.New("want " + form)
 	}
 	nodes, err := strconv.Atoi(words[2])
-	return Setup{nodes, words[1] == "properties", slices.Contains(words, "secure"), slices.Contains(words, "released"), slices.Contains(words, "tiered")}, err
+	has := func(word string) bool { return slices.Contains(words, word) }
+	return Setup{Nodes: nodes, Static: has("properties"), Secure: has("secure"), Released: has("released") || has("format-4"), Format4: has("format-4"),
+		Tiered: has("tiered")}, err
 }
 
 func parseStep(words []string) (Step, error) {

@@ -27,8 +27,8 @@ func TestGeneratedScripts(t *testing.T) {
 			t.Errorf("2000 histories have %s only %d times", a.name(), used[a.name()])
 		}
 	}
-	if len(setups) != 52 {
-		t.Errorf("%d setups, want 52: %v", len(setups), setups)
+	if len(setups) != 78 {
+		t.Errorf("%d setups, want 78: %v", len(setups), setups)
 	}
 }
 

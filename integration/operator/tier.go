@@ -28,7 +28,7 @@ func (w *world) tiers(topic string) bool { return w.tiering && slices.Contains(t
 func (w *world) mount() string { return filepath.Join(w.Dir, "mount") }
 
 func (w *world) tierFlags(n *node) []string {
-	if !w.script.Setup.Tiered || n.binary != w.Binary {
+	if !w.script.Setup.Tiered || w.hasFormat4(n) {
 		return nil
 	}
 	properties := []string{"blumfeld.tier.upload.ms=2000", "remote.log.manager.task.interval.ms=2000",
@@ -67,9 +67,9 @@ func (w *world) repairStore() bool {
 	return true
 }
 
-// switchOn tiers the topics, once all nodes are updated.
+// switchOn tiers the topics, once no node has format 4.
 func (w *world) switchOn() error {
-	if !w.script.Setup.Tiered || slices.ContainsFunc(w.members(), func(n *node) bool { return n.binary != w.Binary }) {
+	if !w.script.Setup.Tiered || slices.ContainsFunc(w.members(), w.hasFormat4) {
 		return nil
 	}
 	for _, topic := range tieredTopics() {
