@@ -14,9 +14,11 @@ import (
 type limits struct {
 	from, end        int64 // the offset of the fetch, and the high watermark
 	lastEpoch, epoch int32 // of the copy's last batch or -1, and of the source's leader
-	// The source counts the offsets below epochEnd to lastEpoch. If a batch there has a higher epoch, it keeps at most this one.
-	epochEnd int64
-	ceiling  func() (int32, error)
+	// These are for a source whose epochs began again; see epochs.go.
+	epochEnd  int64 // the source counts the offsets below it to lastEpoch
+	stored    int64 // the end of the copy
+	firstPass bool
+	ceiling   func() (int32, error)
 }
 
 // maxExpanded limits the work for one partition of an answer, in bytes after decompression. The rest is fetched again.
@@ -56,22 +58,6 @@ func readBatches(records []byte, l limits) ([]byte, error) {
 		records, work, l.from, l.lastEpoch = rest, work+expanded, b.LastOffset()+1, b.LeaderEpoch()
 	}
 	return run, nil
-}
-
-// fitEpoch gives the epoch of the last batch to one that has none, or one from before the source's epochs began again.
-func (l limits) fitEpoch(b batch.Batch) error {
-	last, unfit := max(l.lastEpoch, 0), b.LeaderEpoch() < 0
-	if b.LeaderEpoch() > last && b.LastOffset() < l.epochEnd {
-		ceiling, err := l.ceiling()
-		if err != nil {
-			return err
-		}
-		unfit = b.LeaderEpoch() > ceiling
-	}
-	if unfit {
-		b.Stamp(b.BaseOffset(), last)
-	}
-	return nil
 }
 
 // check returns the size of a batch after decompression. The first batch of an answer is compared with the log later.

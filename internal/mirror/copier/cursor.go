@@ -59,7 +59,7 @@ func (n *lane) take(ctx context.Context, c *cursor, p *kmsg.FetchResponseTopicPa
 	c.learn(func(k *knowledge) { k.start, k.end = p.LogStartOffset, p.HighWatermark })
 	run, err := readBatches(p.RecordBatches, limits{
 		from: c.next, end: p.HighWatermark, lastEpoch: c.lastEpoch(), epoch: c.sourceEpoch,
-		epochEnd: c.epochEnd, ceiling: func() (int32, error) { return n.ceiling(ctx, c) },
+		epochEnd: c.epochEnd, stored: end, firstPass: c.known().firstPass, ceiling: func() (int32, error) { return n.ceiling(ctx, c) },
 	})
 	if err != nil {
 		return fmt.Errorf("the source's records at offset %d cannot be stored: %w", c.next, err)

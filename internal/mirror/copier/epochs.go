@@ -9,9 +9,30 @@ import (
 )
 
 // A source whose metadata was built anew around its logs counts its leader epochs from the beginning, so old batches have higher epochs than new
-// ones. Followers and recovery need epochs that never fall. The copy gives such a batch the epoch of the one before it. It does not raise the new
-// batches, because running consumers would take that for a truncation. OffsetForLeaderEpoch at the source counts the old batches to the earlier
-// epoch too, so the logs can still be compared.
+// ones. Followers and recovery need epochs that never fall. So the copy gives such an old batch the epoch of the one before it, as the source
+// does in OffsetForLeaderEpoch. Raising the new batches would be worse: a consumer that comes from the source takes that for a truncation.
+
+// fitEpoch gives the epoch of the last batch to one that has none, or one that does not fit.
+func (l limits) fitEpoch(b batch.Batch) error {
+	last, unfit := max(l.lastEpoch, 0), false
+	switch epoch := b.LeaderEpoch(); {
+	case epoch < last: // the copy has kept an old epoch. After the first pass it stops, because a resync can do better
+		unfit = epoch < 0 || l.firstPass
+	case epoch == last || b.LastOffset() >= l.epochEnd:
+	case b.LastOffset() < l.stored: // it is only compared, and the ceiling can have risen
+		unfit = true
+	default:
+		ceiling, err := l.ceiling()
+		if err != nil {
+			return err
+		}
+		unfit = epoch > ceiling
+	}
+	if unfit {
+		b.Stamp(b.BaseOffset(), last)
+	}
+	return nil
+}
 
 // ceiling returns the highest epoch that a batch below c.epochEnd can keep: that of a later batch. The end of an epoch alone proves nothing,
 // because a source that cannot read its tier answers with too high an offset.

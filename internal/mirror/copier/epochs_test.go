@@ -40,6 +40,8 @@ func TestEpochsThatBeganAgain(t *testing.T) {
 		"below it":                 {[]int32{3, 7, 0, 1, 9}, "[0 0 0 1 9]"},
 		"twice":                    {[]int32{7, 0, 5, 0, 1}, "[0 0 0 0 1]"},
 		"without a new batch":      {[]int32{1, 7, -1, -2}, "[1 1]"},
+		"hidden by later epochs":   {[]int32{3, 1, 5, 0, 6}, "[0 0 0 0 6]"},
+		"and by an empty one":      {[]int32{3, 1, 5, -1, 6}, "[3 3 5 6]"},
 		"with some that stay":      {[]int32{0, 1, 7, 2}, "[0 1 1 2]"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -51,6 +53,14 @@ func TestEpochsThatBeganAgain(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSourceReachesItsOldEpochAgain(t *testing.T) {
+	eachSource(t, mirror.Spec{}, func(s *site) {
+		s.after(history(7, -1))
+		s.afterOutage(time.Second, history(9))
+		s.wantEpochs("[0 9]")
+	})
 }
 
 func TestUnknownEpochsOfTheSourceChangeNoBatch(t *testing.T) {

@@ -156,6 +156,9 @@ func (n *lane) peek(ctx context.Context, c *cursor, offset int64, maxBytes int32
 	}
 	for _, p := range alone.answers(out) {
 		n.unpaid += len(p.RecordBatches)
+		if p.ErrorCode == 0 && p.LogStartOffset > offset {
+			p.ErrorCode = kerr.OffsetOutOfRange.Code
+		}
 		return p.RecordBatches, refusal(p.ErrorCode)
 	}
 	return nil, errNoAnswer

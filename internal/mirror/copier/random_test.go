@@ -51,11 +51,12 @@ func runTrial(t *testing.T, r *rand.Rand) {
 	spec := mirror.Spec{Rate: oneOf[int64](r, 0, 0, 100), FollowStart: oneOf(r, nil, nil, nil, mirror.Patterns{"*"})}
 	x := &trial{newSite(t, spec, oneOf(r, [16]byte{7}, [16]byte{})), r, make(map[int64]string), make(map[mirror.Stop]bool)}
 	x.source.change(func() {
+		x.source.config.DeleteRetentionMs = oneOf[int64](r, 20_000, 60_000)
 		for range r.IntN(20) { // the source is older than the mirror
 			x.disturb(x.source)
 		}
 	})
-	clear(x.causes)
+	x.causes[mirror.Diverged], x.causes[mirror.Deleted] = false, false
 	x.source.change(func() { x.source.down = false })
 	<-time.After(time.Second)
 	for range 60 {
@@ -76,14 +77,15 @@ func runTrial(t *testing.T, r *rand.Rand) {
 		<-time.After(oneOf(r, 0, 50*time.Millisecond, time.Second, 15*time.Second, time.Minute))
 		x.check()
 	}
-	for x.check(); ; x.check() {
-		x.after(func(f *fakeSource) { f.empty, f.throttled = false, false; x.write(f) })
+	for range 2 { // the first can end with a resync
+		x.after(func(f *fakeSource) {
+			f.empty, f.throttled, f.config.DeleteRetentionMs = false, false, f.config.DeleteRetentionMs+time.Hour.Milliseconds()
+			x.write(f)
+		})
 		<-time.After(5 * time.Minute)
-		if x.partition().State().Copy.Stop == "" {
-			break
-		}
+		x.check()
 	}
-	if x.check(); x.Progress("m")[0].Reached != x.source.end {
+	if x.Progress("m")[0].Reached != x.source.end {
 		t.Fatalf("the source ends at %d: %+v", x.source.end, x.Progress("m"))
 	}
 }
@@ -118,8 +120,8 @@ func (x *trial) disturb(f *fakeSource) {
 		what, f.config.Compact, f.config.Delete = "policy", r.IntN(3) > 0, r.IntN(2) == 0
 	case n < 17:
 		what, f.config.RetentionMs, f.config.RetentionBytes = "retention", oneOf[int64](r, -1, 1000, 60_000), oneOf[int64](r, -1, -1, 500)
-	case n < 18:
-		what, f.config.DeleteRetentionMs = "tombstones", oneOf[int64](r, 20_000, 60_000, 600_000)
+	case n < 18: // only up: a copy cannot know the longer time with which the source has cleaned before
+		what, f.config.DeleteRetentionMs = "tombstones", f.config.DeleteRetentionMs+oneOf[int64](r, 20_000, 600_000)
 	case n < 20:
 		what, f.empty, f.throttled, f.down, f.lenient = "answers", r.IntN(3) == 0, r.IntN(6) == 0, r.IntN(6) == 0, r.IntN(2) == 0
 	case n < 22:
