@@ -7,8 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/internal/mirror"
 )
 
 const policyLasts = 10 * time.Second
@@ -33,15 +34,17 @@ func (n *lane) policyOf(ctx context.Context, c *cursor) policy {
 		ConfigNames: []string{"cleanup.policy", "delete.retention.ms", "retention.ms", "retention.bytes"},
 	}}
 	out, err := n.ask(ctx, r)
-	if err != nil {
+	if mirror.Refused(err) {
+		out = new(kmsg.DescribeConfigsResponse)
+	} else if err != nil {
 		return policy{err: fmt.Errorf("the source's configuration is unknown: %w", err)}
 	}
 	own := c.p.Log().Config()
 	p := policy{own.Compact, own.Delete, own.DeleteRetentionMs, own.RetentionMs, own.RetentionBytes, time.Now(), nil}
 	numbers := map[string]*int64{"delete.retention.ms": &p.deleteRetentionMs, "retention.ms": &p.retentionMs, "retention.bytes": &p.retentionBytes}
 	for _, resource := range out.(*kmsg.DescribeConfigsResponse).Resources {
-		if resource.ErrorCode != 0 && resource.ErrorCode != kerr.TopicAuthorizationFailed.Code {
-			return policy{err: refusal(resource.ErrorCode)}
+		if err := refusal(resource.ErrorCode); err != nil && !mirror.Refused(err) {
+			return policy{err: err}
 		}
 		for _, config := range resource.Configs {
 			switch {

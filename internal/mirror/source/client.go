@@ -37,6 +37,7 @@ type Client struct {
 
 	clusterID   atomic.Pointer[string]
 	failure     atomic.Pointer[failure]
+	versions    atomic.Pointer[map[kmsg.Key]int16]
 	connections *semaphore.Weighted
 	arriving    *semaphore.Weighted // bytes
 }
@@ -117,20 +118,20 @@ func (c *Client) Ask(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Re
 		r = &kmsg.ApiVersionsRequest{ClientSoftwareName: "blumfeld", ClientSoftwareVersion: "mirror", NodeID: -1}
 	}
 	out, err := c.kgo.Broker(int(broker)).Request(ctx, r)
-	return out, c.Explain(err)
+	return out, c.explainFor(r, err)
 }
 
 // Request sends a request to the brokers that it concerns, with a few retries, and merges their answers.
 func (c *Client) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
 	out, err := c.kgo.Request(ctx, r)
-	return out, c.Explain(err)
+	return out, c.explainFor(r, err)
 }
 
 // RequestSharded is Request with an answer for each broker.
 func (c *Client) RequestSharded(ctx context.Context, r kmsg.Request) []kgo.ResponseShard {
 	shards := c.kgo.RequestSharded(ctx, r)
 	for i := range shards {
-		shards[i].Err = c.Explain(shards[i].Err)
+		shards[i].Err = c.explainFor(r, shards[i].Err)
 	}
 	return shards
 }

@@ -26,7 +26,7 @@ const (
 	maxBrokers     = 1000
 	maxConnections = 3 * maxBrokers
 	silence        = 10 * time.Second
-	// Older versions of Metadata lack leader epochs, and the oldest create topics.
+	// Versions of Metadata before Kafka 2.1 lack leader epochs, and the oldest create topics.
 	oldestMetadata = 7
 )
 
@@ -161,7 +161,10 @@ func (n *conn) response(p []byte) error {
 	}
 	switch kmsg.Key(q.key) {
 	case kmsg.ApiVersions:
-		n.greeted.CompareAndSwap(false, binary.BigEndian.Uint16(body) == 0)
+		if binary.BigEndian.Uint16(body) == 0 {
+			n.greeted.Store(true)
+			n.c.noteVersions(body, q.version)
+		}
 	case kmsg.SASLAuthenticate:
 		if err := n.checkLogin(body, q.version); err != nil {
 			return err

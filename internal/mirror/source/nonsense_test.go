@@ -66,6 +66,9 @@ func TestWellFormedNonsense(t *testing.T) {
 				c.RequestSharded(ctx, &kmsg.OffsetFetchRequest{Groups: []kmsg.OffsetFetchRequestGroup{{Group: "a", Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: "a"}}}}})
 				c.Request(ctx, &kmsg.FindCoordinatorRequest{CoordinatorKey: "a"})
 				c.Request(ctx, &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "a"}}})
+				c.RequestSharded(ctx, &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "a"}}})
+				c.Request(ctx, &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "a"}}})
+				c.RequestSharded(ctx, kmsg.NewPtrListTransactionsRequest())
 				c.Request(ctx, kmsg.NewPtrDescribeACLsRequest())
 				c.Request(ctx, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest())
 			}
