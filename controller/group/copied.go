@@ -30,6 +30,10 @@ type CopyRequest struct {
 	Offsets []CopiedOffset
 	// Final is set by a promotion. For finalFor, other requests change nothing in its partitions: they can have read the source earlier.
 	Final bool
+	// Share says that the offsets are the start offsets of a share group. With -1, share.auto.offset.reset decides.
+	Share bool
+	// Delete says that the source has no offsets for these partitions. Only copied offsets are deleted, and with the last one the group.
+	Delete bool
 }
 
 const (
@@ -75,6 +79,10 @@ func (r *CopyRequest) handle(s *core, w *waiter[CopyResponse]) {
 		w.Fail(err)
 		return
 	}
+	if r.Share {
+		r.copyShares(s, w, p, g)
+		return
+	}
 	var stored groupOffsets
 	if t := p.offsets.groups[r.Group]; t != nil {
 		stored = *t
@@ -87,26 +95,50 @@ func (r *CopyRequest) handle(s *core, w *waiter[CopyResponse]) {
 		old, has := stored.committed.at(blockOf(o.Topic, o.Partition))
 		// A commit after the promotion has no claim, and restored metadata can have forgotten the promotion.
 		own := stored.claims[tp] >= o.Began || stored.claims[tp] == 0 && old.timeMs > o.Began
-		current := o.Began != 0 && s.mirrored() && s.opts.Mirrors.Copy(o.Topic, o.Partition).Began == o.Began
-		if current && r.Final {
-			s.noteFinal(o)
-		}
-		switch final := s.finals[tp]; {
+		own = own || r.Delete && has && stored.claims[tp] != byMirror
+		switch current, late := s.admitCopy(o, r.Final); {
 		case !current:
 			outcomes[i] = NotNow
 		case own, shares, g != nil && g.kind.hasMembers() && g.kind.subscribed(o.Topic):
 			outcomes[i] = ReadHere
-		case inFlight[tp]:
+		case inFlight[tp], r.Delete && len(stored.pending) > 0: // a tombstone would delete the offset of a transaction too
 			outcomes[i] = NotNow
-		case has && old.offset == o.Offset && old.leaderEpoch == o.LeaderEpoch && old.metadata == o.Metadata && old.topicID == o.TopicID:
+		case r.Delete && !has, !r.Delete && has && old.offset == o.Offset && old.leaderEpoch == o.LeaderEpoch && old.metadata == o.Metadata && old.topicID == o.TopicID:
 			outcomes[i] = Copied
-		case !r.Final && final.began == o.Began && s.now.Before(final.until):
+		case late:
 			outcomes[i] = NotNow
+		case r.Delete:
+			outcomes[i], records = Copied, append(records, s.tombstone(r.Group, o.Topic, o.Partition))
 		default:
 			outcomes[i], records = Copied, append(records, OffsetRecord{Group: r.Group, OffsetToCommit: o.OffsetToCommit, TimeMs: s.now.UnixMilli(), Claim: byMirror})
 		}
 	}
-	s.gather(p, w.with(CopyResponse{Outcomes: outcomes}), records)
+	answer := w.with(CopyResponse{Outcomes: outcomes})
+	if r.Delete && len(records) > 0 && len(inFlight) == 0 && g != nil && g.kind.mayExpire() && stored.hasOnly(records) {
+		s.remove(g, answer, records)
+	} else {
+		s.gather(p, answer, records)
+	}
+}
+
+// hasOnly reports whether the records name all partitions of a group.
+func (g *groupOffsets) hasOnly(records []OffsetRecord) bool {
+	named, all := make(map[TopicPartition]bool, len(records)), true
+	for _, r := range records {
+		named[TopicPartition{r.Topic, r.Partition}] = true
+	}
+	g.partitions(func(topic string, partition int32) { all = all && named[TopicPartition{topic, partition}] })
+	return all
+}
+
+// admitCopy reports whether an offset is for the partition's present copy, and whether a promotion has overtaken it.
+func (s *core) admitCopy(o CopiedOffset, final bool) (current, late bool) {
+	current = o.Began != 0 && s.mirrored() && s.opts.Mirrors.Copy(o.Topic, o.Partition).Began == o.Began
+	if current && final {
+		s.noteFinal(o)
+	}
+	last := s.finals[TopicPartition{o.Topic, o.Partition}]
+	return current, !final && last.began == o.Began && s.now.Before(last.until)
 }
 
 // finalCopy is what a partition keeps of CopyRequest.Final.

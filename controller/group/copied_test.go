@@ -141,3 +141,62 @@ func TestMembersCrossOver(t *testing.T) {
 	beatStreams(t, m.Coordinator, joinStreams(t, "g", "a"))
 	m.expect(copyRequest("t", 6, 1), ReadHere, 5)
 }
+
+func TestOnlyCopiesAreDeleted(t *testing.T) {
+	m := newMirrored(t)
+	deletion := func(topic string, began int64) CopyRequest {
+		r := copyRequest(topic, -1, began)
+		r.Delete = true
+		return r
+	}
+	m.expect(copyRequest("t", 5, 1), Copied, 5)
+	m.expect(copyRequest("u", 5, 1), Copied, 5)
+	m.expect(deletion("t", 2), NotNow, 5)
+	m.expect(deletion("t", 1), Copied, -1)
+	m.expect(deletion("t", 1), Copied, -1)
+	m.expect(deletion("u", 1), Copied, -1)
+	if groups, err := m.List(ListFilter{}); err != nil || len(groups) > 0 {
+		t.Errorf("without offsets, the groups are %v, %v", groups, err)
+	}
+	commit(t, m.Coordinator, "g", "", -1, newOffset("t", 0, 9))
+	m.expect(deletion("t", 1), ReadHere, 9)
+	began := m.clock.now().UnixMilli() + 1
+	m.become(Copy{Began: began}) // the way back
+	m.expect(deletion("t", began), ReadHere, 9)
+
+	final := copyRequest("u", 7, began)
+	final.Final = true
+	m.expect(final, Copied, 7)
+	m.expect(deletion("u", began), NotNow, 7)
+}
+
+func TestCopiesOfShareGroups(t *testing.T) {
+	m := newMirrored(t)
+	reopen := func() {
+		m.Close()
+		m.Coordinator = open(t, m.disk, m.clock, func(o *Options) { withTopic(o); o.Mirrors = m })
+	}
+	expect := func(group string, deletes bool, want CopyOutcome) {
+		t.Helper()
+		r := copyRequest("t", 5, 1)
+		r.Group, r.Share, r.Delete, r.Offsets[0].TopicID = group, true, deletes, TopicID{1}
+		if out := await(t, m.CopyOffsets(r)); out.Err != nil || out.Outcomes[0] != want {
+			t.Fatalf("%s: %v, want %s", group, out, want)
+		}
+	}
+	reopen()
+	commit(t, m.Coordinator, "consumers", "", -1, newOffset("t", 0, 9))
+	for _, g := range []string{"joined", "reset", "untouched"} {
+		expect(g, false, Copied)
+	}
+	wantError(t, "join", await(t, m.HeartbeatShare(joinShare("joined", "a"))).Err, nil)
+	wantError(t, "leave", await(t, m.HeartbeatShare(beatShare("joined", "a", -1))).Err, nil)
+	wantError(t, "reset", await(t, m.AlterShares(AlterSharesRequest{"reset", []ShareStart{{Topic: TopicID{1}}}})), nil)
+	reopen()
+	for _, deletes := range []bool{false, true} {
+		for g, want := range map[string]CopyOutcome{"consumers": ReadHere, "joined": ReadHere, "reset": ReadHere, "untouched": Copied} {
+			expect(g, deletes, want)
+		}
+	}
+	wantError(t, "the deleted group", m.DescribeShares("untouched").Err, kerr.GroupIDNotFound)
+}

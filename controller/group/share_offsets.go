@@ -85,6 +85,7 @@ func (r *AlterSharesRequest) handle(s *core, w *waiter[error]) {
 		g = s.setKind(p, nil, r.Group, k, k.changes())
 	} else {
 		k.Reinitialize()
+		k.Claim(r.List)
 		s.apply(g, effects{changes: k.changes()})
 	}
 	s.initialize(g, k, r.List, w.with(nil))

@@ -24,7 +24,11 @@ func encodeShareHead(h share.Head) []byte {
 	b = binary.AppendVarint(b, int64(h.Epoch))
 	b = binary.AppendVarint(b, int64(h.AssignmentEpoch))
 	b = binary.AppendUvarint(b, h.Metadata)
-	return binary.AppendVarint(appendPartitions(appendPartitions(b, h.Initialized), h.Unsure), int64(h.StateEpoch))
+	b = binary.AppendVarint(appendPartitions(appendPartitions(b, h.Initialized), h.Unsure), int64(h.StateEpoch))
+	if len(h.Copied) > 0 {
+		b = appendPartitions(b, h.Copied)
+	}
+	return b
 }
 
 func decodeShareHead(b []byte) (h share.Head, err error) {
@@ -32,6 +36,11 @@ func decodeShareHead(b []byte) (h share.Head, err error) {
 	h = share.Head{Epoch: d.int32(), AssignmentEpoch: d.int32(), Metadata: d.uvarint(), Initialized: d.partitions(), Unsure: d.partitions()}
 	if len(d.rest) > 0 { // older versions did not store the state epoch
 		h.StateEpoch = d.int32()
+	}
+	if len(d.rest) > 0 {
+		if copied := d.partitions(); len(copied) > 0 {
+			h.Copied = copied
+		}
 	}
 	return h, d.err
 }

@@ -43,6 +43,8 @@ type Head struct {
 	Initialized Partitions
 	// Unsure has other partitions that may have a state: the share coordinator was asked to create or to delete it, but has not confirmed this.
 	Unsure Partitions
+	// Copied has the partitions whose state a mirror has set, and no client has touched. An older version drops it, which only ends the copying.
+	Copied Partitions
 }
 
 // Changes are the changes of a group that are not stored yet.

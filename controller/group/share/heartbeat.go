@@ -63,6 +63,7 @@ func (g *Group) Heartbeat(r *Heartbeat, topics Topics, cfg *Config, now time.Tim
 	if joins || updated != old {
 		g.replace(r.MemberID, updated)
 	}
+	g.claimTopics(updated.Topics, topics)
 	resubscribed := !slices.Equal(updated.Topics, old.Topics)
 	g.look(topics)
 	moved := g.head.AssignmentEpoch == g.head.Epoch && g.head.Metadata != g.view.hash

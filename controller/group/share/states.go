@@ -62,6 +62,7 @@ func (g *Group) Discard(topics []TopicID) Partitions {
 // Discarded notes that the share coordinator has no state of the partitions any more.
 func (g *Group) Discarded(gone Partitions) {
 	g.setStates(g.head.Initialized, minus(g.head.Unsure, gone))
+	g.claim(gone)
 }
 
 // Add adds partitions whose states the share coordinator has. The argument `epoch` is the highest epoch of these states. The group does not know
