@@ -10,6 +10,7 @@ import (
 	"blumfeld/broker/api"
 	"blumfeld/broker/internal/mirrors"
 	"blumfeld/broker/internal/mirrors/groups"
+	"blumfeld/broker/share"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/private"
@@ -26,6 +27,10 @@ func (n *node) mirrorGroups(deps *api.Deps) mirrors.Step {
 				out, err := p.Do(ctx, in, 0)
 				return out.Body, err
 			}, new(struct{}))
+		},
+		ShareStart: func(ctx context.Context, group string, topic [16]byte, partition int32) (int64, error) {
+			s, err := deps.ShareRouter.Summary(ctx, share.Key{Group: group, TopicID: topic, Partition: partition})
+			return s.Start, err
 		},
 	}
 	deps.Operations[private.MirrorOffsets] = c.Serve

@@ -24,10 +24,12 @@ const (
 	Unreachable Code = 3
 	// The topic, partition, group, schema, user, ACL, quota, mirror or profile does not exist.
 	NotFound Code = 4
-	// `cluster status` or `doctor` has found a problem, or a partition of a mirror has stopped.
+	// `cluster status`, `doctor` or `mirror status` has found a problem.
 	Unwell Code = 5
 	// TLS or the login has failed, or the user lacks a right. `acl check` has found that the operation is denied.
 	Denied Code = 6
+	// The source of a mirror can have more than `mirror status` or `mirror promote` can account for. A promotion is done all the same.
+	Incomplete Code = 7
 	// SIGINT or SIGTERM has ended the command before it was done.
 	Interrupted Code = 130
 )

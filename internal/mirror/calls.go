@@ -1,6 +1,9 @@
 package mirror
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Named is the argument of a call that needs only the name of a mirror.
 type Named struct {
@@ -22,8 +25,9 @@ type Change struct {
 	From     []string `json:"from,omitempty"` // needs NewLogin if the mirror has a login
 	NewLogin bool     `json:"new_login,omitempty"`
 	// These patterns are added. A topic that is copied already stays in the mirror.
-	Exclude     Patterns `json:"exclude,omitempty"`
-	FollowStart Patterns `json:"follow_start,omitempty"`
+	Exclude       Patterns `json:"exclude,omitempty"`
+	FollowStart   Patterns `json:"follow_start,omitempty"`
+	GroupSettings          // the first of Groups ends the choice of all groups
 }
 
 // Resync copies the stopped partitions anew, or else all partitions of the named topics.
@@ -62,12 +66,42 @@ type Note struct {
 	Remedy string `json:"remedy,omitempty"`
 }
 
-// Extras is what a mirror copies besides topics, as a part of a Plan, a Status or a Proof.
+// The kinds of notes that commands look for.
+const (
+	KindGrew    = "source_grew" // after the promotion, or during it
+	KindLost    = "lost"        // this cluster has lost records during the promotion
+	KindPending = "pending"     // it ends by itself
+)
+
+// LeftOut is a part of the source that a mirror does not copy, because of its settings or by a rule.
+type LeftOut struct {
+	Kind   string   `json:"kind"`
+	Topics []string `json:"topics,omitempty"`
+	Groups []string `json:"groups,omitempty"`
+	More   int      `json:"more,omitempty"` // names that are not listed
+	Reason string   `json:"reason"`
+	Remedy string   `json:"remedy,omitempty"`
+}
+
+// Short keeps the first names, and counts the others.
+func (l LeftOut) Short() LeftOut {
+	const listed = 1000
+	for _, names := range []*[]string{&l.Topics, &l.Groups} {
+		if len(*names) > listed {
+			l.More, *names = l.More+len(*names)-listed, slices.Clone((*names)[:listed])
+		}
+	}
+	return l
+}
+
+// Extras is what a mirror copies besides topics, and what it does not copy, as a part of a Plan, a Status or a Proof.
 type Extras struct {
-	Groups   []Group  `json:"groups,omitempty"`
-	ACLs     *ACLs    `json:"acls,omitempty"`
-	Schemas  *Schemas `json:"schemas,omitempty"`
-	Warnings []Note   `json:"warnings,omitempty"`
+	Groups   []Group   `json:"groups,omitempty"`
+	ACLs     *ACLs     `json:"acls,omitempty"`
+	Schemas  *Schemas  `json:"schemas,omitempty"`
+	Warnings []Note    `json:"warnings,omitempty"`
+	LeftOut  []LeftOut `json:"left_out,omitempty"`
+	Unknowns []Note    `json:"unknown,omitempty"` // what the settings choose, and the source hides
 }
 
 // Plan is what a new mirror would do. It is created only without Problems, and if Create.Replace has all of Replace.

@@ -9,6 +9,7 @@ type GroupSettings struct {
 // Group is a group of the source.
 type Group struct {
 	Name    string        `json:"name"`
+	Share   bool          `json:"share,omitempty"`   // its offsets are start offsets
 	Skipped string        `json:"skipped,omitempty"` // why its offsets are not copied
 	Offsets []GroupOffset `json:"offsets,omitempty"`
 }

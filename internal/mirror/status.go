@@ -16,7 +16,7 @@ const (
 	Promoted  State = "promoted"
 )
 
-// List has all mirrors, without their partitions and the offsets of their groups.
+// List has all mirrors, without their partitions, the offsets of their groups, and what they leave out.
 type List struct {
 	Mirrors []Status `json:"mirrors"`
 }

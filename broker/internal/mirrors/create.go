@@ -104,8 +104,8 @@ func (m *Manager) draft(ctx context.Context, spec mirror.Spec, login []byte) (*J
 
 // essence returns what a repeated creation must not change. A start time such as "an hour ago" differs each time.
 func essence(s mirror.Spec) []byte {
-	return encode([]any{s.From, union(s.Topics, nil), union(s.Exclude, nil), union(s.FollowStart, nil), s.Since > 0, s.Registry, s.GroupSettings,
-		mirror.Spec{Configs: s.Configs, ReplicationFactor: s.ReplicationFactor}})
+	return encode([]any{s.From, union(s.Topics, nil), union(s.Exclude, nil), union(s.FollowStart, nil), s.Since > 0, s.Registry,
+		union(s.Groups, nil), union(s.ExcludeGroups, nil), mirror.Spec{Configs: s.Configs, ReplicationFactor: s.ReplicationFactor}})
 }
 
 func (m *Manager) store(ctx context.Context, j *Job) error {

@@ -42,9 +42,10 @@ func (m *Manager) fillPlan(ctx context.Context, j *Job, s *survey, plan *mirror.
 	if p.checkAddresses(ctx); len(p.problems) == 0 { // each further question would wait for its timeout
 		p.checkChoice()
 		p.problems = slices.Concat(p.problems, j.checkNames(ctx, s), j.checkReading(ctx, s))
+		p.checkRequests(ctx)
 		p.measure(ctx)
 		p.checkTopics(ctx)
-		p.checkCoordinators(ctx)
+		plan.Extras = s.account(ctx, j)
 		plan.Problems, p.problems = p.problems, nil // for the steps to see
 		for _, step := range m.steps(j) {
 			if step.Plan != nil {
@@ -53,6 +54,7 @@ func (m *Manager) fillPlan(ctx context.Context, j *Job, s *survey, plan *mirror.
 				}
 			}
 		}
+		p.checkCoordinators(ctx)
 	}
 	if plan.Exists {
 		plan.Spec = j.Spec
@@ -146,9 +148,6 @@ func (p *planner) checkChoice() {
 			p.problems.add("missing", "", remedy, "the source shows no topic %q", pattern)
 		}
 	}
-	if p.Spec.Since == 0 {
-		p.warnings.add("not_copied", "", "", "a mirror copies no passwords, delegation tokens, quotas, settings of brokers and groups, or progress of share groups")
-	}
 }
 
 // checkNames returns why topics of this cluster cannot make way for j.Topics.
@@ -201,6 +200,35 @@ func (j *Job) checkReading(ctx context.Context, s *survey) (problems notes) {
 		}
 	}
 	return problems
+}
+
+// checkRequests tries the other requests without which no record is copied.
+func (p *planner) checkRequests(ctx context.Context) {
+	if _, err := p.s.ends(ctx, p.Topics); mirror.Refused(err) {
+		p.problems.add("source", "", "", "a mirror needs ListOffsets: %v", err)
+	}
+	var answered error
+	err := p.s.askLeaders(ctx, p.Topics, func(places []Place) kmsg.Request {
+		at, r := places[0], kmsg.NewPtrOffsetForLeaderEpochRequest()
+		epoch := p.s.topics[at.Topic].epochs[at.Partition]
+		r.ReplicaID, r.Topics = -1, []kmsg.OffsetForLeaderEpochRequestTopic{{
+			Topic: at.Topic, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{Partition: at.Partition, CurrentLeaderEpoch: epoch, LeaderEpoch: epoch}},
+		}}
+		return r
+	}, func(out kmsg.Response) {
+		for _, t := range out.(*kmsg.OffsetForLeaderEpochResponse).Topics {
+			for _, p := range t.Partitions {
+				answered = cmp.Or(answered, kerr.ErrorForCode(p.ErrorCode))
+			}
+		}
+	})
+	if err = cmp.Or(err, answered); mirror.Refused(err) {
+		p.problems.add("source", "", "Before Kafka 2.3, the login needs ClusterAction for it.", "a mirror needs OffsetForLeaderEpoch, to notice lost records: %v", err)
+	}
+	const stableOffsets = 7 // KIP-447
+	if p.Spec.Since == 0 && p.s.client.Lacks(kmsg.OffsetFetch, stableOffsets) {
+		p.warnings.add("old_source", "", "Let all transactions end before the promotion.", "the source is older than Kafka 2.5, so it hides the offsets that groups commit in open transactions")
+	}
 }
 
 // measure estimates the sizes of the topics. What the source does not tell stays unknown.
@@ -274,7 +302,8 @@ func (p *planner) checkTopics(ctx context.Context) {
 		}
 		configs, now := c.follow(t.Name, theirs[t.Name], nil, taken{Anew: true})
 		if list, told := theirs[t.Name]; told && len(list) == 0 && p.Spec.Since == 0 && p.Spec.Configs[config.TopicCleanupPolicy.Name()] == "" {
-			p.problems.add("rights", t.Name, "Give it DescribeConfigs on the topic.", "the login may not read the configuration, so retention and compaction are unknown")
+			p.problems.add("rights", t.Name, "Give the login DescribeConfigs on the topic, or set --config cleanup.policy=POLICY.",
+				"the source does not show the configuration, so retention and compaction are unknown")
 		} else {
 			p.warnings = append(p.warnings, now.Warnings...)
 		}
@@ -306,7 +335,11 @@ func (p *planner) checkTopics(ctx context.Context) {
 
 // checkCoordinators tries the topics that the first group and the first transaction create. Those may come only after the promotion.
 func (p *planner) checkCoordinators(ctx context.Context) {
-	for _, name := range []string{metadata.ConsumerOffsetsTopic, metadata.TransactionStateTopic} {
+	names := []string{metadata.ConsumerOffsetsTopic, metadata.TransactionStateTopic}
+	if slices.ContainsFunc(p.plan.Groups, func(g mirror.Group) bool { return g.Share }) {
+		names = append(names, metadata.ShareGroupStateTopic)
+	}
+	for _, name := range names {
 		t, _ := p.m.o.Internal(p.m.o.Values(), name)
 		if tried, _ := p.m.o.Controller.CreateTopics(ctx, []controller.NewTopic{t}, true); p.here(name) == nil && errors.Is(tried[0].Err, kerr.InvalidReplicationFactor) {
 			p.warnings.add("coordinator", "", "Add brokers, or lower its replication factor in their properties, before clients move here.",

@@ -25,9 +25,11 @@ const (
 type polled struct {
 	At                 time.Time
 	Heard              heard
-	Problems, Warnings notes // of the topics
-	Failures           notes // of the steps
-	Extras             mirror.Extras
+	Problems, Warnings notes         // of the topics
+	Failures           notes         // of the steps
+	Extras             mirror.Extras // of the steps
+	Account            mirror.Extras // of the source's topics
+	Pending            bool          // the first round has not ended
 	BytesPerSecond     int64
 	Gain               float64 // by how many offsets the lag shrinks in a second
 
@@ -129,6 +131,7 @@ type poller struct {
 	storedAt time.Time
 	meter    meter
 	warned   bool
+	audit    audit
 }
 
 func (p *poller) run(ctx context.Context) {
@@ -145,9 +148,9 @@ func (p *poller) run(ctx context.Context) {
 			return
 		}
 	}
-	p.now.Heard = p.stored
+	p.now.Heard, p.now.Pending = p.stored, true
 	if last := p.lastPoll(p.name); last != nil && !p.stored.Contact.IsZero() { // otherwise it can be of a deleted mirror
-		p.now.Heard, p.now.Extras, p.now.Warnings = last.Heard, last.Extras, last.Warnings
+		p.now.Heard, p.now.Extras, p.now.Account, p.now.Warnings = last.Heard, last.Extras, last.Account, last.Warnings
 	}
 	p.show()
 	for pause := time.Duration(0); backoff.Sleep(ctx, pause); {
@@ -214,7 +217,7 @@ func (p *poller) poll(life context.Context, j *Job) bool {
 		p.now.Failures = p.runSteps(ctx, j, extras, func(s Step) hook { return s.Poll })
 		p.now.Extras = merge(extras)
 	}
-	if life.Err() == nil {
+	if p.now.Pending = false; life.Err() == nil {
 		p.show()
 	}
 	return err == nil
@@ -269,6 +272,7 @@ func (p *poller) look(ctx context.Context, j *Job) (err error) {
 		p.storedAt = time.Time{}
 	}
 	p.now.Heard, p.now.Problems, p.now.Warnings = heard{asked, ends}, y.problems, y.warnings
+	p.now.Account = p.audit.renew(ctx, j, s)
 	return nil
 }
 

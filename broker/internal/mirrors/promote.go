@@ -29,6 +29,8 @@ type promotion struct {
 	waiting, warnings notes
 	stuck             bool
 	contact           time.Time
+	seen              *survey // before the seal
+	account           mirror.Extras
 }
 
 func (m *Manager) promote(ctx context.Context, args mirror.Promote) (mirror.Proof, error) {
@@ -103,6 +105,9 @@ func (p *promotion) choose() error {
 func (p *promotion) force(ctx context.Context) error {
 	progress, last := p.m.gather(ctx, p.Job, patience, true)
 	p.setProgress(progress)
+	if p.Last {
+		p.account = merge([]mirror.Extras{last.Account, {LeftOut: last.Extras.LeftOut, Unknowns: last.Extras.Unknowns}})
+	}
 	for _, n := range last.Problems {
 		if n.Topic != "" && p.includes(n.Topic) {
 			p.warnings = append(p.warnings, n)
@@ -151,6 +156,7 @@ func (p *promotion) cutOver(ctx context.Context) error {
 	if s = p.checkAgain(ctx, s, first); len(p.waiting) > 0 {
 		return nil
 	}
+	p.seen = s
 	return p.seal(ctx, func(at Place, _ *metadata.PartitionState) copier.Cut {
 		return copier.Cut{End: p.Progress[at].End, SourceEnd: first.at(at), SourceEpoch: s.topics[at.Topic].epochs[at.Partition]}
 	})
@@ -189,6 +195,8 @@ func (p *promotion) checkEnds(ctx context.Context, s *survey, first offsets) {
 	p.Image = p.m.o.Controller.Image()
 	progress, _ := p.m.gather(ctx, p.Job, patience, false)
 	p.setProgress(progress)
+	open := make(map[Place]openTxn)
+	defer func() { p.waiting = append(s.describeOpen(ctx, open), p.waiting...) }()
 	for at, state := range p.partitions(p.Topics, (*metadata.Copy).Foreign) {
 		own, end := p.partitionStatus(at, state, progress, heard{}), ends.at(at)
 		switch {
@@ -200,7 +208,7 @@ func (p *promotion) checkEnds(ctx context.Context, s *survey, first offsets) {
 		case end != first.at(at):
 			p.waiting.addAt("writes", at, writesRemedy, "the source still gets records")
 		case stable.at(at) != end:
-			p.waiting.addAt("transaction", at, "Let its producer end it, or wait for its timeout.", "a transaction is open at the source since offset %d", stable.at(at))
+			open[at] = openTxn{stable.at(at), time.Now()}
 		case own.Reached < 0 || own.Reached > end || state.Copy.Stop != "":
 			p.waiting.addAt("trouble", at, "", "%s", cmp.Or(own.Trouble, "its leader has not compared it with the source yet"))
 		case own.End < end && own.State == mirror.Troubled:
@@ -277,6 +285,9 @@ func (p *promotion) finish(ctx context.Context) error {
 	for _, r := range p.m.spread(ctx, p.Job) {
 		p.waiting.add("broker", "", "", "broker %d has not confirmed that it accepts writes: %v", r.broker, r.err)
 	}
+	if len(p.waiting) == 0 && p.Last && p.Source != nil {
+		p.accountFor(ctx)
+	}
 	h, err := p.m.readHeard(ctx, p.Spec.Name)
 	if err != nil {
 		return err
@@ -291,6 +302,21 @@ func (p *promotion) finish(ctx context.Context) error {
 		p.warnings = append(p.warnings, taken[name].Warnings...)
 	}
 	return err
+}
+
+// accountFor tells what stays behind at the source.
+func (p *promotion) accountFor(ctx context.Context) {
+	var err error
+	if p.seen == nil {
+		short, cancel := context.WithTimeout(ctx, glance) // a repetition needs no source
+		defer cancel()
+		p.seen, err = p.m.survey(short, p.Job)
+	}
+	if err != nil {
+		p.warnings.add("source", "", p.command("status")+" shows what the last poll has found.", "the source was not asked for topics that are left out: %v", err)
+	} else {
+		p.account = p.seen.account(ctx, p.Job)
+	}
 }
 
 func (p *promotion) checkPromoted(ctx context.Context) {
@@ -314,7 +340,7 @@ func (p *promotion) checkPromoted(ctx context.Context) {
 func (p *promotion) proof() mirror.Proof {
 	proof := mirror.Proof{
 		Name: p.Spec.Name, Done: len(p.waiting) == 0, Waiting: p.waiting.short(), Stuck: p.stuck, Contact: p.contact,
-		Partitions: []mirror.Cut{}, Extras: merge(p.extras),
+		Partitions: []mirror.Cut{}, Extras: merge(append([]mirror.Extras{p.account}, p.extras...)),
 	}
 	for at, state := range p.partitions(p.Topics, func(c *metadata.Copy) bool { return !c.ReadOnly() }) {
 		c := state.Copy
@@ -328,7 +354,7 @@ func (p *promotion) proof() mirror.Proof {
 		if !c.Forced && c.Cut > c.SourceEnd {
 			p.warnings.addAt(kindGrew, at, grewRemedy, "the source got records during the promotion")
 		} else if !c.Forced && cut.Missing > 0 {
-			p.warnings.addAt("lost", at, p.command("resync", at.Topic)+" copies the topic anew.", "this cluster lost %d offsets during the promotion", cut.Missing)
+			p.warnings.addAt(mirror.KindLost, at, p.command("resync", at.Topic)+" copies the topic anew.", "this cluster lost %d offsets during the promotion", cut.Missing)
 		}
 		proof.Partitions = append(proof.Partitions, cut)
 	}

@@ -125,6 +125,7 @@ func (j *Job) alter(c mirror.Change, login []byte) error {
 		s.From = c.From
 	}
 	s.Exclude, s.FollowStart = union(s.Exclude, c.Exclude), union(s.FollowStart, c.FollowStart)
+	s.Groups, s.ExcludeGroups = union(s.Groups, c.Groups), union(s.ExcludeGroups, c.ExcludeGroups)
 	if c.NewLogin {
 		j.Login, s.HasLogin = login, len(login) > 0
 	} else if s.HasLogin && !slices.Equal(s.From, old.From) {

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	kindGrew   = "source_grew"
+	kindGrew   = mirror.KindGrew
 	grewRemedy = "Move the clients that still use the source. What they have written there is not copied."
 	// grace is how long an error is taken for an election.
 	grace = 3 * time.Second
@@ -62,6 +62,7 @@ func (m *Manager) serveList(ctx context.Context, _ struct{}, _ []byte, rights pr
 		for n := range s.Groups {
 			s.Groups[n].Offsets = nil
 		}
+		s.LeftOut = nil
 		all[i] = visible(s, rights)
 	})
 	return mirror.List{Mirrors: all}, nil
@@ -74,7 +75,7 @@ func visible(s mirror.Status, rights private.Rights) mirror.Status {
 	}
 	hidden := func(topic string) bool { return topic != "" && !rights.May(acl.Describe, acl.Topic(topic)) }
 	s.Topics = slices.DeleteFunc(s.Topics, func(t mirror.TopicStatus) bool { return hidden(t.Name) })
-	for _, list := range []*[]mirror.Note{&s.Problems, &s.Warnings} {
+	for _, list := range []*[]mirror.Note{&s.Problems, &s.Warnings, &s.Unknowns} {
 		*list = slices.DeleteFunc(*list, func(n mirror.Note) bool { return hidden(n.Topic) })
 	}
 	for _, list := range []*mirror.Patterns{&s.Spec.Topics, &s.Spec.Exclude, &s.Spec.FollowStart} {
@@ -83,6 +84,11 @@ func visible(s mirror.Status, rights private.Rights) mirror.Status {
 	hiddenGroup := func(name string) bool { return !rights.May(acl.Describe, acl.Group(name)) }
 	s.Spec.Groups, s.Spec.ExcludeGroups = slices.DeleteFunc(s.Spec.Groups, hiddenGroup), slices.DeleteFunc(s.Spec.ExcludeGroups, hiddenGroup)
 	s.Groups = slices.DeleteFunc(s.Groups, func(g mirror.Group) bool { return hiddenGroup(g.Name) })
+	s.LeftOut = slices.Clone(s.LeftOut)
+	for i, l := range s.LeftOut {
+		s.LeftOut[i].Topics, s.LeftOut[i].Groups = slices.DeleteFunc(slices.Clone(l.Topics), hidden), slices.DeleteFunc(slices.Clone(l.Groups), hiddenGroup)
+		s.LeftOut[i].More += len(l.Topics) + len(l.Groups) - len(s.LeftOut[i].Topics) - len(s.LeftOut[i].Groups)
+	}
 	for i, g := range s.Groups {
 		s.Groups[i].Offsets = slices.DeleteFunc(slices.Clone(g.Offsets), func(o mirror.GroupOffset) bool { return hidden(o.Topic) })
 	}
@@ -90,7 +96,7 @@ func visible(s mirror.Status, rights private.Rights) mirror.Status {
 }
 
 func (j *Job) status(progress map[Place]mirror.Progress, last *polled) mirror.Status {
-	s := mirror.Status{Spec: j.Spec, SecondsLeft: -1, Contact: last.Heard.Contact, Topics: []mirror.TopicStatus{}, Extras: merge([]mirror.Extras{last.Extras})}
+	s := mirror.Status{Spec: j.Spec, SecondsLeft: -1, Contact: last.Heard.Contact, Topics: []mirror.TopicStatus{}, Extras: merge([]mirror.Extras{last.Account, last.Extras})}
 	problems := j.problems(last)
 	sourceFails := slices.ContainsFunc(problems, func(n mirror.Note) bool { return n.Kind == "source" })
 	switch {
@@ -132,6 +138,9 @@ func (j *Job) status(progress map[Place]mirror.Progress, last *polled) mirror.St
 		s.SecondsLeft, s.Percent = 0, 100
 	} else if s.State == mirror.Copying && s.Unknown == 0 && last.Gain > 0 {
 		s.SecondsLeft = int64(min(math.Ceil(float64(s.Lag)/last.Gain), math.MaxInt32))
+	}
+	if (last.Pending || last.At.IsZero()) && !j.Spec.Paused && !j.done() {
+		s.Unknowns = append(s.Unknowns, mirror.Note{Kind: mirror.KindPending, Text: "the source's topics and groups have not been compared with the copies yet"})
 	}
 	s.Problems, s.Warnings = problems.short(), append(j.warnings(last), s.Warnings...).short()
 	return s

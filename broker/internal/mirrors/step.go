@@ -89,6 +89,7 @@ func (m *Manager) prepareSteps(ctx context.Context, j *Job) error {
 func merge(extras []mirror.Extras) (all mirror.Extras) {
 	for _, e := range extras {
 		all.Groups, all.Warnings = append(all.Groups, e.Groups...), append(all.Warnings, e.Warnings...)
+		all.LeftOut, all.Unknowns = append(all.LeftOut, e.LeftOut...), append(all.Unknowns, e.Unknowns...)
 		all.ACLs, all.Schemas = cmp.Or(all.ACLs, e.ACLs), cmp.Or(all.Schemas, e.Schemas)
 	}
 	return all

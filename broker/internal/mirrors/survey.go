@@ -36,6 +36,8 @@ type survey struct {
 	topics    map[string]*sourceTopic
 	names     []string // sorted
 	unusable  notes    // the chosen topics that are not in `topics`
+	others    []string // not chosen, sorted
+	chosen    func(topic string, internal bool) bool
 }
 
 type sourceTopic struct {
@@ -59,7 +61,7 @@ func readSurvey(client *source.Client, out *kmsg.MetadataResponse, chosen func(t
 	if len(out.Brokers) > maxBrokers {
 		return nil, fmt.Errorf("the source names more than %d brokers", maxBrokers)
 	}
-	s := &survey{client: client, clusterID: *out.ClusterID, topics: make(map[string]*sourceTopic)}
+	s := &survey{client: client, clusterID: *out.ClusterID, topics: make(map[string]*sourceTopic), chosen: chosen}
 	for _, b := range out.Brokers {
 		s.brokers = append(s.brokers, mirror.SourceBroker{ID: b.NodeID, Address: source.Text(net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))})
 	}
@@ -67,7 +69,10 @@ func readSurvey(client *source.Client, out *kmsg.MetadataResponse, chosen func(t
 	s.brokers = slices.CompactFunc(s.brokers, func(a, b mirror.SourceBroker) bool { return a.ID == b.ID }) // each would get the leader's whole request
 	partitions := 0
 	for _, t := range out.Topics {
-		if t.Topic == nil || !chosen(*t.Topic, t.IsInternal) {
+		if t.Topic == nil {
+			continue
+		} else if !chosen(*t.Topic, t.IsInternal) {
+			s.others = append(s.others, source.Text(*t.Topic))
 			continue
 		}
 		if topic, err := readTopic(t); err != nil {
@@ -80,6 +85,7 @@ func readSurvey(client *source.Client, out *kmsg.MetadataResponse, chosen func(t
 		}
 	}
 	s.names = slices.Sorted(maps.Keys(s.topics))
+	slices.Sort(s.others)
 	return s, nil
 }
 
@@ -194,8 +200,8 @@ func (s *survey) ends(ctx context.Context, topics []string) (offsets, error) {
 	return ends, err
 }
 
-// configs returns the configurations of topics, with their defaults. A topic has an empty list if the login may not read it, and no entry after
-// any other error.
+// configs returns the configurations of topics, with their defaults. A topic has an empty list if the source refuses it, and no entry after any
+// other error.
 func (s *survey) configs(ctx context.Context, topics []string) (map[string][]sourceConfig, error) {
 	all := make(map[string][]sourceConfig, len(topics))
 	for chunk := range slices.Chunk(topics, 500) {
@@ -205,11 +211,16 @@ func (s *survey) configs(ctx context.Context, topics []string) (map[string][]sou
 		}
 		asking, cancel := context.WithTimeout(ctx, sourceTimeout)
 		out, err := r.RequestWith(asking, s.client)
-		if cancel(); err != nil {
+		if cancel(); mirror.Refused(err) {
+			for _, name := range chunk {
+				all[name] = nil
+			}
+			continue
+		} else if err != nil {
 			return nil, err
 		}
 		for _, t := range out.Resources {
-			if s.topics[t.ResourceName] != nil && (t.ErrorCode == 0 || t.ErrorCode == kerr.TopicAuthorizationFailed.Code) {
+			if s.topics[t.ResourceName] != nil && (t.ErrorCode == 0 || mirror.Refused(kerr.ErrorForCode(t.ErrorCode))) {
 				all[t.ResourceName] = t.Configs
 			}
 		}

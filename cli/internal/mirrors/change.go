@@ -20,6 +20,12 @@ func (m *client) change(ctx context.Context, change mirror.Change, login []byte,
 	if err := m.do(ctx, private.ChangeMirror, change, login, &spec); err != nil {
 		return err
 	}
+	lacks := func(stored, added mirror.Patterns) bool {
+		return slices.ContainsFunc(added, func(p string) bool { return !slices.Contains(stored, p) })
+	}
+	if lacks(spec.Groups, change.Groups) || lacks(spec.ExcludeGroups, change.ExcludeGroups) {
+		return call.Errorf(call.Failed, "this broker cannot change the groups of a mirror").Try("Repeat the command after its update.")
+	}
 	return m.Print(spec, func() error { m.Printf(done, m.name); return nil })
 }
 
@@ -48,7 +54,9 @@ func alterCommand(c *call.Call) *cobra.Command {
 	flags.Func("rate", rateUsage, rate(&limit))
 	flags.StringArrayVar((*[]string)(&change.Exclude), "exclude", nil, "also "+excludeUsage)
 	flags.StringArrayVar((*[]string)(&change.FollowStart), "follow-start", nil, "also "+followUsage)
-	cmd.MarkFlagsOneRequired("from", "from-config", "rate", "exclude", "follow-start")
+	flags.StringArrayVar((*[]string)(&change.Groups), "group", nil, "copy the offsets of the groups that match this `PATTERN` or an earlier one, and no others; repeatable")
+	flags.StringArrayVar((*[]string)(&change.ExcludeGroups), "exclude-group", nil, "also "+excludeGroupUsage)
+	cmd.MarkFlagsOneRequired("from", "from-config", "rate", "exclude", "follow-start", "group", "exclude-group")
 	return named(c, cmd, func(ctx context.Context, m *client, _ []string) error {
 		login, _, err := m.login(file)
 		if err != nil {

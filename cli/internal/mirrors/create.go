@@ -18,12 +18,13 @@ import (
 )
 
 const (
-	fromUsage    = "`HOST:PORT` of a broker of the source, or several with commas"
-	configUsage  = "properties `FILE` of a Kafka client of the source, for TLS and the login; the brokers keep its values"
-	rateUsage    = "the `BYTES` that the cluster copies in a second at most, for example 50MB; 0 is no limit"
-	excludeUsage = "leave out the topics that match this `PATTERN`; repeatable"
-	followUsage  = "topics that match this `PATTERN` lose the records that the source deletes; repeatable"
-	dryUsage     = "print the plan, and change nothing"
+	fromUsage         = "`HOST:PORT` of a broker of the source, or several with commas"
+	configUsage       = "properties `FILE` of a Kafka client of the source, for TLS and the login; the brokers keep its values"
+	rateUsage         = "the `BYTES` that the cluster copies in a second at most, for example 50MB; 0 is no limit"
+	excludeUsage      = "leave out the topics that match this `PATTERN`; repeatable"
+	excludeGroupUsage = "leave out the groups that match this `PATTERN`; repeatable"
+	followUsage       = "topics that match this `PATTERN` lose the records that the source deletes; repeatable"
+	dryUsage          = "print the plan, and change nothing"
 )
 
 type creation struct {
@@ -55,7 +56,7 @@ func createCommand(c *call.Call) *cobra.Command {
 	flags.Func("since", "a sample: only the records since this `TIME`, like 1h or 2026-01-31, without groups and ACLs", since(&o.spec.Since))
 	flags.StringArrayVar((*[]string)(&o.spec.Exclude), "exclude", nil, excludeUsage)
 	flags.StringArrayVar((*[]string)(&o.spec.Groups), "group", nil, "copy only the offsets of the groups that match this `PATTERN`; repeatable")
-	flags.StringArrayVar((*[]string)(&o.spec.ExcludeGroups), "exclude-group", nil, "leave out the groups that match this `PATTERN`; repeatable")
+	flags.StringArrayVar((*[]string)(&o.spec.ExcludeGroups), "exclude-group", nil, excludeGroupUsage)
 	flags.StringArrayVar((*[]string)(&o.spec.FollowStart), "follow-start", nil, followUsage)
 	flags.Int16Var(&o.spec.ReplicationFactor, "replicas", 0, "`NUMBER` of replicas of each copy; the default is that of this cluster")
 	flags.Func("config", "`KEY=VALUE` for each copied topic, instead of the source's value; repeatable", func(pair string) (err error) {

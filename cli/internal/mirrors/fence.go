@@ -67,7 +67,7 @@ func (m *client) promoteFenced(ctx context.Context, file string, topics []string
 	}
 	m.Notef("Fenced %s and %s at the source. Its super users can still write.\n", terminal.Count(len(set.Topics), "topic"), terminal.Count(len(set.Groups), "group"))
 	printNotes(m.Notes(), "warning", set.Warnings)
-	if err = promote(); err != nil {
+	if err = promote(); err != nil && m.Explain(err).Code != call.Incomplete {
 		m.Notef("The fence stays until blumfeld mirror unfence %s --from-config %s.\n", m.name, file)
 	}
 	return err

@@ -1,6 +1,8 @@
 package mirrors
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -67,7 +69,25 @@ func printExtras(t *terminal.Terminal, name string, e mirror.Extras) {
 		t.Printf("Schemas: from %s\n", s.From)
 	}
 	printNotes(t, "skipped", skipped)
+	for _, l := range e.LeftOut {
+		printNotes(t, "left out", []mirror.Note{{Topic: namesIn(l), Text: l.Reason, Remedy: l.Remedy}})
+	}
 	printNotes(t, "warning", e.Warnings)
+	printNotes(t, "UNKNOWN", e.Unknowns)
+}
+
+// namesIn shows more names than other lists do, because they go when the source does. The JSON has the rest.
+func namesIn(l mirror.LeftOut) string {
+	const shown = 20
+	names := slices.Concat(l.Topics, l.Groups)
+	text := strings.Join(names[:min(len(names), shown)], ", ")
+	if len(l.Groups) > 0 {
+		text = "group " + text
+	}
+	if more := max(len(names)-shown, 0) + l.More; more > 0 {
+		text = strings.TrimPrefix(fmt.Sprintf("%s and %d more", text, more), " and ")
+	}
+	return text
 }
 
 func size(bytes int64) string {

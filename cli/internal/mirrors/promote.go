@@ -25,7 +25,8 @@ func promoteCommand(c *call.Call) *cobra.Command {
 	cmd := c.Asks(&cobra.Command{
 		Use: "promote NAME [TOPIC...]", Short: "Finish the copy of these topics, or of all, and make them writable", Args: cobra.MinimumNArgs(1),
 		Long: "Wait until the source stands still and the copy lacks nothing, or for --timeout if that is given. Then make the topics writable, and\n" +
-			"print both ends of each partition and the offsets of each group. Stop the clients of the source before. After any failure, repeat the command.",
+			"print both ends of each partition and the offsets of each group. Stop the clients of the source before. After any failure, repeat the command.\n" +
+			"The exit code 7 says that the topics are writable, but that the source can have more than was copied.",
 		Example: "  blumfeld mirror promote old\n  blumfeld mirror promote old orders --fence admin.properties\n  blumfeld mirror promote old --force",
 	})
 	flags := cmd.Flags()
@@ -104,7 +105,11 @@ func (m *client) promote(ctx context.Context, request mirror.Promote) error {
 	case err != nil:
 		return err
 	case proof.Done:
-		return m.Print(proof, func() error { printProof(m.Terminal, proof); return nil })
+		err = m.Print(proof, func() error { printProof(m.Terminal, proof); return nil })
+		if err == nil && !request.Force && (len(proof.Unknowns) > 0 || has(proof.Warnings, mirror.KindGrew) || has(proof.Warnings, mirror.KindLost)) {
+			return call.Errorf(call.Incomplete, "the topics are writable, but the source can have more than was copied").Try("Keep the source until you have checked that.")
+		}
+		return err
 	}
 	m.Print(proof, func() error { return nil })
 	printNotes(m.Notes(), "PROBLEM", proof.Waiting)

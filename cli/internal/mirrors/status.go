@@ -1,13 +1,17 @@
 package mirrors
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/backoff"
 	"blumfeld/internal/mirror"
 )
 
@@ -38,7 +42,8 @@ func statusCommand(c *call.Call) *cobra.Command {
 	var partitions, wait bool
 	cmd := &cobra.Command{
 		Use: "status NAME", Short: "Show the lag, the progress and the time left", Args: cobra.ExactArgs(1),
-		Long:    "Show how far a mirror is. Lag and progress count offsets. The exit code is 5 if a partition has stopped.",
+		Long: "Show how far a mirror is, and what it leaves out. Lag and progress count offsets. The exit code is 5 if the mirror has a problem, and 7 if it\n" +
+			"is paused, or the source hides something that it should copy.",
 		Example: "  blumfeld mirror status old\n  blumfeld mirror status old --wait",
 	}
 	cmd.Flags().BoolVar(&partitions, "partitions", false, "show each partition, and the offsets of each group")
@@ -46,7 +51,9 @@ func statusCommand(c *call.Call) *cobra.Command {
 	return named(c, cmd, func(ctx context.Context, m *client, _ []string) error {
 		s, err := m.status(ctx)
 		if err == nil && wait {
-			s, err = m.catchUp(ctx, nil)
+			if s, err = m.catchUp(ctx, nil); err == nil {
+				s, err = m.settle(ctx, s)
+			}
 		}
 		if err == nil {
 			err = c.Print(s, func() error { printStatus(c.Terminal, s, partitions); return nil })
@@ -54,8 +61,40 @@ func statusCommand(c *call.Call) *cobra.Command {
 		if err == nil && (wait || s.State == mirror.Stopped) {
 			err = m.halted(s)
 		}
-		return err
+		return cmp.Or(err, m.judge(s))
 	})
+}
+
+// judge returns an error unless all that the source has is copied, on its way, or left out for a reason.
+func (m *client) judge(s mirror.Status) error {
+	switch {
+	case len(s.Problems) > 0 || s.State == mirror.Troubled || s.State == mirror.Stopped:
+		return call.Errorf(call.Unwell, "the mirror %s cannot copy everything", m.name)
+	case s.Spec.Since == 0 && has(s.Warnings, mirror.KindGrew): // the source of a sample is meant to go on
+		return call.Errorf(call.Unwell, "the source has grown after the promotion")
+	case s.State == mirror.Paused:
+		return call.Errorf(call.Incomplete, "the mirror is paused, so the source can have more").Try("Run blumfeld mirror resume %s.", m.name)
+	case len(s.Unknowns) > 0:
+		return call.Errorf(call.Incomplete, "the source can have more than the mirror %s copies", m.name)
+	}
+	return nil
+}
+
+func has(notes []mirror.Note, kind string) bool {
+	return slices.ContainsFunc(notes, func(n mirror.Note) bool { return n.Kind == kind })
+}
+
+// settle gives a mirror that has caught up a few polls to finish its first round, or to overcome an election.
+func (m *client) settle(ctx context.Context, s mirror.Status) (mirror.Status, error) {
+	for end := time.Now().Add(20 * time.Second); m.halted(s) == nil && time.Now().Before(end); {
+		if s.State != mirror.Troubled && !has(s.Unknowns, mirror.KindPending) || !backoff.Sleep(ctx, 100*time.Millisecond) {
+			break
+		}
+		if next, err := m.status(ctx); err == nil { // otherwise the last one counts
+			s = next
+		}
+	}
+	return s, ctx.Err()
 }
 
 // halted returns an error if one of the topics waits for the user.

@@ -116,7 +116,7 @@ func TestMirrorCommandsMoveIn(t *testing.T) {
 
 		p.write(p.src, "orders", 1, 3)
 		wait.Pass(10 * time.Second)
-		p.shell("mirror status old --partitions", 0, "grown by 3", `^orders +0 +1 +promoted +10 +13 +3$`)
+		p.shell("mirror status old --partitions", call.Unwell, "grown by 3", `^orders +0 +1 +promoted +10 +13 +3$`)
 		p.shell("cluster status", call.Unwell, "has grown after the promotion: orders")
 		p.shell("mirror delete old --dry-run", 0)
 		p.shell("mirror delete old", call.Usage, "--yes")

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -152,10 +151,7 @@ func TestMirrorAndShareGroups(t *testing.T) {
 			c.Check(cmp.Or(got.Err(), member.FlushAcks(ctx)))
 		}
 		reject(p.src)
-		plan := p.create(mirror.Spec{Topics: mirror.Patterns{"*"}})
-		if !slices.ContainsFunc(plan.Groups, func(g mirror.Group) bool { return strings.Contains(g.Skipped, "share group") }) {
-			t.Errorf("the plan has the groups %v", plan.Groups)
-		}
+		p.create(mirror.Spec{Topics: mirror.Patterns{"*"}, GroupSettings: mirror.GroupSettings{ExcludeGroups: mirror.Patterns{"workers"}}})
 		p.dst.AlterConfig(p.dst.Admin, kmsg.ConfigResourceTypeGroupConfig, "workers", "errors.deadletterqueue.topic.name", "dlq.a")
 		reject(p.dst)
 		wait.Pass(time.Minute)

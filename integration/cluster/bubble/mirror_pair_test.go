@@ -26,13 +26,19 @@ type mirrorPair struct {
 	src, dst *nodes
 	name     string
 	login    []byte
+	faults   *sourceFaults
 	via      kmsg.Requestor // for the calls; nil: dst.Admin
 }
 
 // newMirrorPair returns clusters of one node or three that do not run yet. The function ip has the addresses of dst.
 func newMirrorPair(t *testing.T, sources, destinations int, properties ...string) *mirrorPair {
 	network := memnet.New()
-	return &mirrorPair{t: t, name: "old", src: mirrorSide(t, network, 1, sources, properties), dst: mirrorSide(t, network, 0, destinations, properties)}
+	p := &mirrorPair{t: t, name: "old", src: mirrorSide(t, network, 1, sources, properties), dst: mirrorSide(t, network, 0, destinations, properties)}
+	p.faults = new(sourceFaults)
+	for _, n := range p.src.node {
+		n.adjust = p.faults.install
+	}
+	return p
 }
 
 func mirrorSide(t *testing.T, network *memnet.Network, subnet, size int, properties []string) *nodes {

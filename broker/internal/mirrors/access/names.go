@@ -95,14 +95,21 @@ func (k *Keeper) serveNames(ctx context.Context, c private.Call, _ private.Right
 func (k *Keeper) unused(ctx context.Context, q names) (unused names, _ error) {
 	image, active := k.Controller.Image(), make(map[string]bool)
 	for _, g := range k.Groups.Survey() {
-		active[g.Group] = g.Members > 0 || g.ProtocolType != "" && g.ProtocolType != "consumer"
+		active[g.Group] = g.Members > 0 || !slices.Contains([]string{"", "consumer", "share"}, g.ProtocolType)
 	}
-	outside := func(o group.CommittedOffset) bool {
-		t, ok := image.Topic(o.Topic)
+	foreign := func(t *metadata.Topic, ok bool) bool {
 		return !ok || t.Partitions[0].Copy == nil || t.Partitions[0].Copy.Mirror != q.Mirror
 	}
+	outside := func(o group.CommittedOffset) bool { return foreign(image.Topic(o.Topic)) }
 	for _, r := range q.Resources {
 		if r.Type == acl.GroupType {
+			shares, err := k.Groups.InitializedShares(r.Name)
+			if err != nil {
+				return unused, err
+			}
+			for id := range shares {
+				active[r.Name] = active[r.Name] || foreign(image.TopicByID(id))
+			}
 			if got := k.Groups.FetchOffsets(group.FetchRequest{Group: r.Name, MemberEpoch: -1}); got.Err != nil {
 				return unused, got.Err
 			} else if !active[r.Name] && !slices.ContainsFunc(got.Offsets, outside) {

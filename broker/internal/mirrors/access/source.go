@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -42,11 +43,15 @@ func readACLs(ctx context.Context, from kmsg.Requestor) (all set, skipped int, e
 		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
 		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
 	}).RequestWith(ctx, from)
-	if err != nil {
-		return nil, 0, fmt.Errorf("cannot read the source's ACLs: %w", err)
+	if err == nil {
+		if err = kerr.ErrorForCode(out.ErrorCode); err != nil && !kerr.IsRetriable(err) {
+			return nil, 0, unreadable{err}
+		}
 	}
-	if err := kerr.ErrorForCode(out.ErrorCode); err != nil {
+	if mirror.Refused(err) {
 		return nil, 0, unreadable{err}
+	} else if err != nil {
+		return nil, 0, fmt.Errorf("cannot read the source's ACLs: %w", err)
 	}
 	all = set{}
 	size := 0
@@ -73,24 +78,47 @@ func readACLs(ctx context.Context, from kmsg.Requestor) (all set, skipped int, e
 	return all, skipped, nil
 }
 
-// readers returns the topics in which each of the source's groups has offsets. It asks only for the wanted groups of the mirror.
+// readers returns the topics in which each of the source's groups has offsets. It asks only for the wanted groups of the mirror, and leaves out
+// those of which the source refuses to tell.
 func readers(ctx context.Context, from *source.Client, spec mirror.Spec, wanted func(string) bool) (map[string][]string, error) {
+	lacks := func(err error, key kmsg.Key) bool {
+		return mirror.Refused(err) || errors.Is(err, kerr.GroupIDNotFound) || from.Lacks(key, 0)
+	}
 	listed, err := from.Admin().ListGroups(ctx)
-	if err != nil {
+	names := listed.Groups()
+	if failed, ok := errors.AsType[*kadm.ShardErrors](err); ok {
+		err = failed.Errs[0].Err
+	}
+	if err != nil && lacks(err, kmsg.ListGroups) {
+		names = slices.Clone(spec.Groups)
+	} else if err != nil {
 		return nil, fmt.Errorf("cannot list the source's groups: %w", from.Explain(err))
 	}
-	names := slices.DeleteFunc(listed.Groups(), func(name string) bool {
+	names = slices.DeleteFunc(names, func(name string) bool {
 		return !wanted(name) || len(spec.Groups) > 0 && !spec.Groups.Match(name) || spec.ExcludeGroups.Match(name)
 	})
 	topics := make(map[string][]string)
 	for some := range slices.Chunk(names, 100) {
 		for name, fetched := range from.Admin().FetchManyOffsets(ctx, some...) {
-			if err := fetched.Err; err != nil && !errors.Is(err, kerr.GroupAuthorizationFailed) && !errors.Is(err, kerr.GroupIDNotFound) {
+			if err := fetched.Err; err != nil && !lacks(err, kmsg.OffsetFetch) {
 				return nil, fmt.Errorf("cannot read the offsets of the source's groups: %w", from.Explain(err))
 			}
 			for topic := range fetched.Fetched {
 				topics[name] = append(topics[name], topic)
 			}
+		}
+	}
+	for _, name := range slices.DeleteFunc(names, func(name string) bool { return listed[name].ProtocolType != "share" }) {
+		in := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: name}}}
+		out, err := in.RequestWith(ctx, from)
+		for i := 0; err == nil && i < len(out.Groups); i++ {
+			err = kerr.ErrorForCode(out.Groups[i].ErrorCode)
+			for _, t := range out.Groups[i].Topics {
+				topics[name] = append(topics[name], t.Topic)
+			}
+		}
+		if err != nil && !lacks(err, kmsg.DescribeShareGroupOffsets) {
+			return nil, fmt.Errorf("cannot read the offsets of the source's share groups: %w", err)
 		}
 	}
 	return topics, nil

@@ -5,9 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
 
 	"blumfeld/broker/internal/mirrors"
 	"blumfeld/controller/group"
@@ -25,18 +28,26 @@ type Coordinators struct {
 	PartitionOf func(group string, partitions int) int32
 	// Call returns the data of another broker's answer.
 	Call func(ctx context.Context, broker int32, c private.Call) ([]byte, error)
+	// ShareStart returns the start offset that a share group has here, or -1.
+	ShareStart func(ctx context.Context, group string, topic [16]byte, partition int32) (int64, error)
 }
 
-// bytesPerCall is by sizeOf.
-const bytesPerCall = 256 << 10
+const (
+	bytesPerCall = 256 << 10 // by sizeOf
+	sharesAtOnce = 1000
+	shareTimeout = 3 * time.Second
+)
 
 // request is the data of private.MirrorOffsets. It either reads or writes.
 type request struct {
 	Partitions []int32  `json:"partitions,omitempty"` // of __consumer_offsets
 	Topics     []string `json:"topics,omitempty"`
+	Shares     bool     `json:"shares,omitempty"` // the answer includes them, without their offsets
 
 	Write []entry `json:"write,omitempty"`
-	Final bool    `json:"final,omitempty"`
+	// Change has the entries with Share or Delete, which an older broker would take for commits. It ignores this field, and returns no entries.
+	Change []entry `json:"change,omitempty"`
+	Final  bool    `json:"final,omitempty"`
 }
 
 // entry is an offset between brokers. JSON would change strings that are not UTF-8.
@@ -49,14 +60,16 @@ type entry struct {
 	Metadata  []byte            `json:"m,omitempty"`
 	Began     int64             `json:"began,omitempty"` // of the copy for which it is written; if it was read, its claim
 	Outcome   group.CopyOutcome `json:"outcome,omitempty"`
+	Share     bool              `json:"share,omitempty"`
+	Delete    bool              `json:"delete,omitempty"`
 }
 
 func newEntry(k key, p position, began int64) entry {
-	return entry{[]byte(k.group), k.Topic, k.Partition, p.offset, p.epoch, []byte(p.metadata), began, ""}
+	return entry{Group: []byte(k.group), Share: k.share, Topic: k.Topic, Partition: k.Partition, Offset: p.offset, Epoch: p.epoch, Metadata: []byte(p.metadata), Began: began}
 }
 
 func (e *entry) key() key {
-	return key{string(e.Group), mirrors.Place{Topic: e.Topic, Partition: e.Partition}}
+	return key{id{string(e.Group), e.Share}, mirrors.Place{Topic: e.Topic, Partition: e.Partition}}
 }
 
 func (e *entry) position() position { return position{e.Offset, e.Epoch, string(e.Metadata)} }
@@ -70,23 +83,43 @@ func (c *Coordinators) read(ctx context.Context, v *view) error {
 	requests := make(map[int32][]request)
 	for n, p := range t.Partitions {
 		if requests[p.Leader] == nil {
-			requests[p.Leader] = []request{{Topics: v.Topics}}
+			requests[p.Leader] = []request{{Topics: v.Topics, Shares: true}}
 		}
 		r := &requests[p.Leader][0]
 		r.Partitions = append(r.Partitions, int32(n))
 	}
 	found, err := c.askAll(ctx, requests)
+	found = slices.DeleteFunc(found, func(e entry) bool { return !chosen(v.Spec, string(e.Group)) })
+	err = cmp.Or(err, c.addShareStarts(ctx, found))
 	for _, e := range found {
-		if k := e.key(); chosen(v.Spec, k.group) {
-			v.here[k] = e.position()
-			if state := copyOf(v.Image, k.Place); state != nil && state.Began == e.Began {
-				v.own[k] = true
-			} else if e.Began < 0 {
-				v.copied[k.group] = true
-			}
+		k := e.key()
+		v.here[k] = e.position()
+		if state := copyOf(v.Image, k.Place); e.Began < 0 {
+			v.copied[k] = true
+		} else if state != nil && (state.Began == e.Began || e.Share && state.Foreign()) {
+			v.own[k] = true
 		}
 	}
 	return err
+}
+
+// addShareStarts asks the share coordinators. An offset that they do not tell stays -1.
+func (c *Coordinators) addShareStarts(ctx context.Context, found []entry) error {
+	ctx, cancel := context.WithTimeout(ctx, shareTimeout)
+	defer cancel()
+	var asking errgroup.Group
+	asking.SetLimit(sharesAtOnce)
+	for i := range found {
+		if e := &found[i]; e.Share {
+			asking.Go(func() (err error) {
+				if e.Offset, err = c.ShareStart(ctx, string(e.Group), c.topicID(e.Topic), e.Partition); err != nil {
+					return fmt.Errorf("the share coordinator here: %w", err)
+				}
+				return nil
+			})
+		}
+	}
+	return asking.Wait()
 }
 
 // write returns the changes that have an outcome.
@@ -104,8 +137,11 @@ func (c *Coordinators) write(ctx context.Context, changes []entry, final bool) (
 		if room[leader] -= sizeOf(e.key(), e.position()); room[leader] < 0 {
 			requests[leader], room[leader] = append(requests[leader], request{Final: final}), bytesPerCall
 		}
-		r := &requests[leader][len(requests[leader])-1]
-		r.Write = append(r.Write, e)
+		if r := &requests[leader][len(requests[leader])-1]; e.Share || e.Delete {
+			r.Change = append(r.Change, e)
+		} else {
+			r.Write = append(r.Write, e)
+		}
 	}
 	return c.askAll(ctx, requests)
 }
@@ -162,8 +198,9 @@ func (c *Coordinators) topicID(name string) (id group.TopicID) {
 }
 
 func (c *Coordinators) answer(ctx context.Context, r request) (answer []entry, err error) {
-	if len(r.Write) > 0 {
-		return r.Write, c.store(ctx, r)
+	if all := slices.Concat(r.Change, r.Write); len(all) > 0 {
+		// Deletions come first, because the name of a deleted group can belong to another kind now.
+		return all, cmp.Or(c.store(ctx, all, r.Final, true), c.store(ctx, all, r.Final, false))
 	}
 	topics := make(map[string]group.TopicID, len(r.Topics))
 	for _, name := range r.Topics {
@@ -171,20 +208,34 @@ func (c *Coordinators) answer(ctx context.Context, r request) (answer []entry, e
 	}
 	found, err := c.Local.OffsetsOf(r.Partitions, topics)
 	for _, o := range found {
-		answer = append(answer, entry{[]byte(o.Group), o.Topic, o.Partition, o.Offset, o.LeaderEpoch, []byte(o.Metadata), o.Claim, ""})
+		k := key{id{group: o.Group}, mirrors.Place{Topic: o.Topic, Partition: o.Partition}}
+		answer = append(answer, newEntry(k, position{o.Offset, o.LeaderEpoch, o.Metadata}, o.Claim))
 	}
-	return answer, err
+	if !r.Shares {
+		return answer, err
+	}
+	shares, closed := c.Local.SharesOf(r.Partitions, topics)
+	for _, p := range shares {
+		e := newEntry(key{id{p.Group, true}, mirrors.Place{Topic: p.Topic, Partition: p.Partition}}, position{offset: -1, epoch: -1}, 0)
+		if p.Copied {
+			e.Began = -1
+		}
+		answer = append(answer, e)
+	}
+	return answer, cmp.Or(err, closed)
 }
 
-// store sets the outcomes of r.Write.
-func (c *Coordinators) store(ctx context.Context, r request) (failed error) {
-	byGroup := make(map[string][]*entry)
-	for i, e := range r.Write {
-		byGroup[string(e.Group)] = append(byGroup[string(e.Group)], &r.Write[i])
+// store carries out either the deletions or the other entries, and sets their outcomes.
+func (c *Coordinators) store(ctx context.Context, all []entry, final, deletions bool) (failed error) {
+	byGroup := make(map[id][]*entry)
+	for i, e := range all {
+		if g := e.key().id; e.Delete == deletions {
+			byGroup[g] = append(byGroup[g], &all[i])
+		}
 	}
-	waiting := make(map[string]<-chan group.CopyResponse, len(byGroup))
+	waiting := make(map[id]<-chan group.CopyResponse, len(byGroup))
 	for name, list := range byGroup {
-		in := group.CopyRequest{Group: name, Final: r.Final}
+		in := group.CopyRequest{Group: name.group, Final: final, Share: name.share, Delete: deletions}
 		for _, e := range list {
 			in.Offsets = append(in.Offsets, group.CopiedOffset{Began: e.Began, OffsetToCommit: group.OffsetToCommit{
 				Topic: e.Topic, TopicID: c.topicID(e.Topic), Partition: e.Partition, Offset: e.Offset, LeaderEpoch: e.Epoch, Metadata: string(e.Metadata),

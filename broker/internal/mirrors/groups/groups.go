@@ -1,10 +1,11 @@
-// Package groups owns the step of a mirror that copies committed offsets. It must not know when an offset belongs to clients of this cluster:
-// the coordinator decides that, together with the write.
+// Package groups owns the step of a mirror that copies committed offsets, and the start offsets of share groups. It must not know when an offset
+// belongs to clients of this cluster: the coordinator decides that, together with the write.
 package groups
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -32,10 +33,31 @@ func (c *Coordinators) Step() mirrors.Step {
 	}
 }
 
+// id names a group. The two clusters can use a name for different kinds.
+type id struct {
+	group string
+	share bool
+}
+
+func idOf(g mirror.Group) id { return id{g.Name, g.Share} }
+
+func (a id) compare(b id) int {
+	if a.group != b.group || a.share == b.share {
+		return cmp.Compare(a.group, b.group)
+	} else if a.share {
+		return 1
+	}
+	return -1
+}
+
 // key names a committed offset.
 type key struct {
-	group string
+	id
 	mirrors.Place
+}
+
+func keyOf(g mirror.Group, o mirror.GroupOffset) key {
+	return key{idOf(g), mirrors.Place{Topic: o.Topic, Partition: o.Partition}}
 }
 
 // position is a committed offset.
@@ -78,11 +100,14 @@ func plan(ctx context.Context, j *mirrors.Job, p *mirror.Plan) error {
 		return err
 	}
 	const remedy = "If it has groups to copy, give the mirror's user the right Describe on them."
-	if len(j.Spec.Groups)+len(j.Spec.ExcludeGroups)+len(v.listed) == 0 {
+	var e mirror.Extras
+	v.account(&e)
+	p.LeftOut, p.Unknowns = append(p.LeftOut, e.LeftOut...), append(p.Unknowns, e.Unknowns...)
+	if len(j.Spec.Groups)+len(j.Spec.ExcludeGroups)+len(v.listed)+len(v.unlisted) == 0 {
 		p.Warnings = append(p.Warnings, mirror.Note{Kind: "no_groups", Text: "the source shows no groups", Remedy: remedy})
 	}
 	for _, pattern := range j.Spec.Groups {
-		if !slices.ContainsFunc(v.listed, func(name string) bool { return matches(mirror.Patterns{pattern}, name) }) {
+		if _, told := v.answered[id{group: pattern}]; !told && !slices.ContainsFunc(v.listed, func(name string) bool { return matches(mirror.Patterns{pattern}, name) }) {
 			p.Warnings = append(p.Warnings, mirror.Note{Kind: "no_groups", Text: fmt.Sprintf("the source shows no group %q", pattern), Remedy: remedy})
 		}
 	}
@@ -96,32 +121,28 @@ func (c *Coordinators) copy(ctx context.Context, j *mirrors.Job, e *mirror.Extra
 		return nil
 	}
 	v := newView(j)
-	failed := c.read(ctx, v)
+	unread := c.read(ctx, v)
+	failed := unread
+	var gone []key
 	if j.Source != nil {
 		failed = cmp.Or(failed, v.readSource(ctx, final))
+		var err error
+		gone, err = v.deleted(ctx)
+		failed = cmp.Or(failed, err)
+		v.account(e)
 	}
-	var changes []entry
-	for k, ours := range v.here {
-		// An offset of a log that was set aside must not skip the records that come after the promotion.
-		_, replaced := v.source[k]
-		state := copyOf(j.Image, k.Place)
-		if at, known := j.Progress[k.Place]; final && !replaced && known && state.Foreign() && ours.offset > at.End {
-			changes = append(changes, newEntry(k, ours.within(at), state.Began))
-		}
-	}
-	for k, theirs := range v.source {
-		state := copyOf(j.Image, k.Place)
-		at, known := j.Progress[k.Place]
-		if !state.Foreign() || state.Stop != "" || !known || at.Reached < 0 {
-			continue // the source's offsets can be those of other records
-		}
-		if ours, has := v.here[k]; final || !v.own[k] && (!has || ours != theirs.within(at)) {
-			changes = append(changes, newEntry(k, theirs.within(at), state.Began))
-		}
-	}
+	changes := v.changes(gone, final, unread == nil)
 	done, err := c.write(ctx, changes, final)
+	if err == nil && len(done) < len(changes) {
+		const text = "a group coordinator here has an older version, which copies no deletions and no share groups"
+		if e.Unknowns = append(e.Unknowns, mirror.Note{Kind: "groups_unknown", Text: text, Remedy: "Finish the update."}); final {
+			err = errors.New(text)
+		}
+	}
 	for _, d := range done {
 		switch k := d.key(); {
+		case d.Outcome == group.Copied && d.Delete:
+			delete(v.here, k)
 		case d.Outcome == group.Copied:
 			v.here[k] = d.position()
 		case d.Outcome == group.ReadHere:
@@ -132,6 +153,33 @@ func (c *Coordinators) copy(ctx context.Context, j *mirrors.Job, e *mirror.Extra
 	}
 	e.Groups = v.report()
 	return cmp.Or(failed, err)
+}
+
+// changes returns what makes the offsets here like the source's. `complete` says that v.here has all.
+func (v *view) changes(gone []key, final, complete bool) (all []entry) {
+	deleted := make(map[key]bool, len(gone))
+	for _, k := range gone {
+		e := v.change(k, position{offset: -1})
+		e.Delete, deleted[k] = true, true
+		all = append(all, e)
+	}
+	for k, ours := range v.here {
+		// An offset of a log that was set aside must not skip the records that come after the promotion.
+		replaced := offsetIn(v.source, k) >= 0 || deleted[k]
+		if at, known := v.Progress[k.Place]; final && !replaced && known && copyOf(v.Image, k.Place).Foreign() && ours.offset > at.End {
+			all = append(all, v.change(k, ours))
+		}
+	}
+	for k, theirs := range v.source {
+		ours, has := v.here[k]
+		if !v.follows(k) || theirs.offset < 0 && (has || !complete) { // -1 can also mean that the source cannot read a share group's state
+			continue
+		}
+		if e := v.change(k, theirs); final || !v.own[k] && (!has || ours != e.position()) {
+			all = append(all, e)
+		}
+	}
+	return all
 }
 
 // prove reads both ends again.
@@ -145,28 +193,31 @@ func (c *Coordinators) prove(ctx context.Context, j *mirrors.Job, e *mirror.Extr
 	copied := make(map[key]int64)
 	for _, g := range e.Groups {
 		if g.Skipped != "" {
-			v.skipped[g.Name] = g.Skipped
+			v.skipped[idOf(g)] = g.Skipped
 		}
 		for _, o := range g.Offsets {
-			k := key{g.Name, mirrors.Place{Topic: o.Topic, Partition: o.Partition}}
+			k := keyOf(g, o)
 			copied[k], v.source[k] = o.Source, position{offset: o.Source}
 		}
 	}
 	if j.Source != nil {
 		ctx, cancel := context.WithTimeout(ctx, time.Second) // it may be gone by now
 		defer cancel()
-		v.readSource(ctx, false)
+		if v.readSource(ctx, false); len(e.LeftOut)+len(e.Unknowns) == 0 { // a repetition has not copied
+			v.account(e)
+		}
 	}
 	e.Groups = v.report()
 	for _, g := range e.Groups {
-		if g.Skipped == "" && slices.ContainsFunc(g.Offsets, func(o mirror.GroupOffset) bool {
-			return o.Here < o.Source && o.Source != copied[key{g.Name, mirrors.Place{Topic: o.Topic, Partition: o.Partition}}]
-		}) {
-			e.Warnings = append(e.Warnings, mirror.Note{
-				Kind: "group_ahead", Text: fmt.Sprintf("the group %.100q has got further at the source, and can read some records again here", g.Name),
-				Remedy: "Move its consumers here.",
-			})
+		warn := func(kind, text, remedy string, applies func(mirror.GroupOffset) bool) {
+			if g.Skipped == "" && slices.ContainsFunc(g.Offsets, applies) {
+				e.Warnings = append(e.Warnings, mirror.Note{Kind: kind, Text: fmt.Sprintf("the group %.100q %s", g.Name, text), Remedy: remedy})
+			}
 		}
+		warn("group_ahead", "has got further at the source, and can read some records again here", "Move its consumers here.",
+			func(o mirror.GroupOffset) bool { return o.Here < o.Source && o.Source != copied[keyOf(g, o)] })
+		warn("share_start", "has no start offset in some partitions, so its share.auto.offset.reset decides there",
+			"A mirror copies no settings of groups: set it, or run `blumfeld group reset`.", func(o mirror.GroupOffset) bool { return g.Share && o.Here < 0 })
 	}
 	return nil
 }

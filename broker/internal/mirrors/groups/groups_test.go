@@ -39,10 +39,11 @@ func TestBadOffsetsOfASource(t *testing.T) {
 		{Topic: "t", Partitions: partitions{{Partition: -1}, {Partition: 1, Offset: -5}, {Partition: 2, Metadata: new(strings.Repeat("x", 1<<15))}, {Offset: 4}}},
 	}}
 	v := newView(&mirrors.Job{Topics: []string{"t"}})
-	if err := v.take(g, new(1000)); err == nil || len(v.source) != 1 {
+	if err := v.take(g); err == nil || len(v.source) != 1 {
 		t.Errorf("took %v with the error %v, want one offset and an error", v.source, err)
 	}
-	if err := v.take(g, new(10)); !errors.Is(err, errTooMany) {
+	v.room = 10
+	if err := v.take(g); !errors.Is(err, errTooMany) {
 		t.Errorf("without room: %v", err)
 	}
 }
