@@ -14,7 +14,9 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/integration/wait"
 	"blumfeld/internal/mirror"
@@ -44,6 +46,7 @@ func TestMove(t *testing.T) {
 	t.Run("latest", m.latest)
 	step(t, "kills", m.kills)
 	t.Run("later-changes", m.laterChanges)
+	t.Run("share-groups-and-deletions", m.followedGroups)
 	step(t, "acls", m.confirmACLs)
 	t.Run("fence", m.fence)
 	step(t, "promote", m.promote)
@@ -163,6 +166,32 @@ func (m *move) laterChanges(t *testing.T) {
 	m.here.awaitConfig(t, "addresses", "max.message.bytes", "2000000")
 	m.here.awaitConfig(t, "addresses", "retention.ms", "3600000000") // a default of the source
 	m.here.awaitConfig(t, "compacted", "cleanup.policy", "compact")
+}
+
+func (m *move) followedGroups(t *testing.T) {
+	wait.For(t, func() error {
+		out, err := (&kmsg.AlterShareGroupOffsetsRequest{GroupID: "workers", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+			{Topic: "later", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 1}}},
+		}}).RequestWith(t.Context(), m.source.client)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(out.ErrorCode)
+	})
+	check(t, m.source.admin.CommitAllOffsets(t.Context(), "brief", kadm.Offsets{"later": {0: {Topic: "later", At: 1, LeaderEpoch: -1}}}))
+	await := func(want ...string) {
+		wait.For(t, func() error {
+			status, err := command[mirror.Status](t, m.here, "status", "old")
+			groups := slices.DeleteFunc(status.Groups, func(g mirror.Group) bool { return g.Name != "brief" && g.Name != "workers" })
+			if got := fmt.Sprint(groups); got != fmt.Sprint(want) || len(status.Unknowns) > 0 {
+				return fmt.Errorf("the groups are %s, want %s; unknown: %v", got, want, status.Unknowns)
+			}
+			return err
+		})
+	}
+	await("{brief false  [{later 0 1 1}]}", "{workers true  [{later 0 1 1}]}")
+	check(t, must(m.source.admin.DeleteGroups(t.Context(), "brief", "workers"))(t).Error())
+	await()
 }
 
 func (m *move) confirmACLs(t *testing.T) {

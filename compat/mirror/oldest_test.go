@@ -163,8 +163,8 @@ func (o oldest) fenceWithoutACLs(t *testing.T) {
 
 	o.fill(t, "open", "forgotten", kgo.NoCompression())
 	wait.Until(t, "the status says that the source has grown", func() bool {
-		status, _ := command[mirror.Status](t, here, "status", "old")
-		return slices.ContainsFunc(append(status.Warnings, status.Problems...), func(n mirror.Note) bool { return n.Topic == "open" }) &&
+		status, err := command[mirror.Status](t, here, "status", "old")
+		return err != nil && slices.ContainsFunc(append(status.Warnings, status.Problems...), func(n mirror.Note) bool { return n.Topic == "open" }) &&
 			status.Topics[0].Partitions[0].Lag == 10
 	})
 }

@@ -22,6 +22,10 @@ func (w *world) run(where, binary string, args, flags []string) (string, error) 
 	if !slices.Contains(args, "--json") && (args[0] != "token" || err != nil) {
 		w.logf("%s$ blumfeld %s\n\t%s", where, strings.Join(args, " "), strings.ReplaceAll(strings.TrimSpace(stdout.String()+stderr.String()), "\n", "\n\t"))
 	}
+	const incomplete = 7
+	if args[0] == "mirror" && exitCode(err) == incomplete { // the promotion is done, and the laws judge what it lacks
+		err = nil
+	}
 	if err != nil {
 		err = fmt.Errorf("%w: %s", err, strings.TrimSpace(stderr.String()))
 	}
