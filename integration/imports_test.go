@@ -297,7 +297,7 @@ var allowedInTests = map[string][]string{
 	"internal/tier/reader":   {"controller", "controller/metadata", "controller/store", "internal/tier/keeper", "logstore/vfs"},
 	"internal/tier/estate":   {"controller/store"},
 	"internal/tier/identity": {"controller/store"},
-	"internal/mirror/copier": {"controller/store", "logstore", "logstore/vfs"},
+	"internal/mirror/copier": {"controller/store", "logstore", "logstore/epoch", "logstore/vfs"},
 	"internal/tier/keeper":   {"controller/store", "logstore/vfs"},
 
 	"broker/internal/evidence": {"broker/internal/trail"},
