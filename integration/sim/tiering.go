@@ -143,6 +143,9 @@ func (p *process) keepTier(logger *slog.Logger) {
 	p.every(t.interval, func() {
 		for _, h := range p.hosted() {
 			job("trim "+c.name(h.place), func(ctx context.Context) error { return k.Trim(ctx, h.Partition) })
+			if s := h.State(); s.Leader == p.node.id {
+				job(fmt.Sprintf("sweep %x-%d in epoch %d", h.topic[:4], h.partition, s.LeaderEpoch), func(ctx context.Context) error { return k.Sweep(ctx, h.Partition) })
+			}
 		}
 	})
 	janitor := estate.Janitor{Cluster: estate.Cluster{Bucket: b, ID: clusterID}, Controller: p.controller}

@@ -14,7 +14,7 @@ import (
 // objectsPerCommit lets other partitions have their turn, and bounds the work that an election wastes.
 const objectsPerCommit = 8
 
-// Copy does the next work for a partition that needs the bucket, and reports whether a backlog is left. Calls for one partition and leader epoch
+// Copy does the next upload or other commit of a partition, and reports whether a backlog is left. Calls for one partition and leader epoch
 // must not overlap.
 func (k *Keeper) Copy(ctx context.Context, p *replica.Partition) (more bool, err error) {
 	if t := k.term(p); t != nil {
@@ -24,24 +24,17 @@ func (k *Keeper) Copy(ctx context.Context, p *replica.Partition) (more bool, err
 }
 
 func (t *term) copy(ctx context.Context) (more bool, err error) {
-	more, err = t.step(ctx)
+	more, err = t.step(bucket.WithJob(ctx, bucket.Uploads))
+	t.mu.Lock()
+	t.settled = t.sequence.Load()
+	t.mu.Unlock()
 	if err != nil {
 		t.sweepSoon()
 	}
 	if t.overtaken(err) {
 		return false, nil
 	}
-	if errors.Is(err, tier.ErrReadOnly) {
-		t.adopted.Store(false)
-	} else if err != nil {
-		t.Failures.Add(1)
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.err == nil {
-		t.failedAt = t.o.Now()
-	}
-	t.err = err
+	t.record(&t.copying, err, busyPause, t.o.Interval)
 	return more, err
 }
 
@@ -54,10 +47,7 @@ func (t *term) step(ctx context.Context) (more bool, err error) {
 		if t.adopted.Swap(false) {
 			t.sweepSoon()
 		}
-		if _, absent := t.o.Bucket.(bucket.Absent); absent { // the user has given the tier up
-			return false, nil
-		}
-		return false, t.sweep(ctx, v)
+		return false, nil
 	}
 	if !t.adopted.Load() || v.at.Off {
 		if err := t.adopt(ctx, v); err != nil {
@@ -82,7 +72,35 @@ func (t *term) step(ctx context.Context) (more bool, err error) {
 			return more, failed
 		}
 	}
-	return more, t.sweep(ctx, v)
+	return more, t.renew(ctx, v)
+}
+
+// renew moves the pointer above an object that Sweep has found, so that the next sweep may delete it.
+func (t *term) renew(ctx context.Context, v view) error {
+	t.mu.Lock()
+	above := t.outdated
+	t.mu.Unlock()
+	if above == (tier.Stamp{}) {
+		return nil
+	}
+	if above.Compare(v.at.Stamp) >= 0 {
+		if err := t.adopt(ctx, v); err != nil {
+			return err
+		}
+		if err := t.exceed(ctx, v, above, nil); err != nil {
+			return err
+		}
+		if _, err := t.commit(ctx, v, 0, true); err != nil {
+			return err
+		}
+	}
+	t.sweepSoon()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.outdated == above {
+		t.outdated = tier.Stamp{}
+	}
+	return nil
 }
 
 // fills reports whether the pending bytes fill another object. So a busy partition is uploaded evenly, and from the page cache.
@@ -139,16 +157,9 @@ func (t *term) commit(ctx context.Context, v view, to int64, always bool) (moved
 		return false, err
 	}
 	if v.at.Live() {
-		err = t.delete(ctx, []string{t.folder.Key(v.at.Stamp, tier.KindManifest)}, t.keys(dropped))
+		t.discard(v.at.Stamp, dropped)
 	}
-	return true, cmp.Or(failed, err)
-}
-
-func (t *term) keys(entries []tier.Entry) (keys []string) {
-	for _, e := range entries {
-		keys = append(keys, e.Keys(t.folder)...)
-	}
-	return keys
+	return true, failed
 }
 
 // completeAt returns Summary.Complete for a manifest with this end.

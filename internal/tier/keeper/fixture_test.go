@@ -94,15 +94,16 @@ func (l *leader) write(n int) {
 	}
 }
 
-// settle runs a minute of rounds, and returns the error of the last one.
-func (l *leader) settle() (err error) {
+// settle runs a minute of rounds, and returns the error of the status.
+func (l *leader) settle() error {
 	for range 30 {
 		l.now = l.now.Add(2 * time.Second)
 		l.o.Set.Apply(l.o.Controller.Image())
 		l.must(l.Trim(l.t.Context(), l.p))
-		_, err = l.Copy(l.t.Context(), l.p)
+		_, _ = l.Copy(l.t.Context(), l.p) // the status has the errors
+		_ = l.Sweep(l.t.Context(), l.p)
 	}
-	return err
+	return l.Status()[0].Err
 }
 
 // restartWith begins a new process, whose metadata has this pointer.

@@ -18,7 +18,7 @@ func (t *term) gently(v view, records io.ReaderAt) io.ReaderAt {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.queue) > 0 { // other partitions wait for this copier
+	if len(t.copies.waiting) > 0 { // other partitions wait for this copier
 		return records
 	}
 	return resting{records, t.o.Rest}

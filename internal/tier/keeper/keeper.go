@@ -1,7 +1,7 @@
 // Package keeper owns what a leader does for a tiered partition: uploads, retention over both tiers, and the deletion of garbage. It must
 // not know requests, or how records are read back. Package tier has the order of its writes.
 //
-// Only run.go has timers and goroutines, so that the simulation can call [Keeper.Copy] and [Keeper.Trim] itself.
+// [Keeper.Copy], [Keeper.Sweep] and [Keeper.Trim] do not wait for each other. They have no timers and goroutines, so the simulation can call them.
 package keeper
 
 import (
@@ -47,7 +47,7 @@ type Options struct {
 type Keeper struct {
 	o        Options
 	sequence atomic.Int64
-	// Uploaded counts the bytes of records, and Failures the calls of Copy that have failed.
+	// Uploaded counts the bytes of records, and Failures the calls of Copy and Sweep that have failed.
 	Uploaded, Failures atomic.Int64
 
 	mu    sync.Mutex // also guards the shared fields of the terms
@@ -117,6 +117,7 @@ type Status struct {
 	Late      time.Duration // for so long the oldest stable one of them has waited beyond Policy.Within
 	Err       error         // of the last attempt; it can be tier.ErrReadOnly
 	Failing   time.Duration // for so long all attempts have failed
+	Deleting  bool          // Err is about the deletion of garbage, and the uploads go on
 	Unknown   string        // an object in the partition's folder that is kept, because this cluster has not written it
 }
 
@@ -126,12 +127,16 @@ func (k *Keeper) Status() (all []Status) {
 	defer k.mu.Unlock()
 	now := k.o.Now()
 	for p, t := range k.terms {
-		s := Status{Topic: p.Topic(), Partition: p.ID(), Pending: t.pending, Err: t.err, Unknown: t.unknown}
+		s := Status{Topic: p.Topic(), Partition: p.ID(), Pending: t.pending, Unknown: t.unknown}
 		if t.behind {
 			s.Late = max(0, now.Sub(t.complete)-min(t.within, math.MaxInt64/2))
 		}
-		if t.err != nil {
-			s.Failing = now.Sub(t.failedAt)
+		failed := t.copying
+		if s.Deleting = failed.err == nil && t.sweeping.err != nil; s.Deleting {
+			failed = t.sweeping
+		}
+		if s.Err = failed.err; s.Err != nil {
+			s.Failing = now.Sub(failed.failedAt)
 		}
 		all = append(all, s)
 	}

@@ -2,7 +2,6 @@ package keeper
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -19,25 +18,26 @@ const (
 	busyPause = time.Second
 	// logPause lets a store that is down cause one line a minute.
 	logPause = time.Minute
+
+	uploadsFail   = "tiered storage fails; records stay on the disk until they are uploaded"
+	deletionsFail = "tiered storage fails; needless objects stay in the bucket"
 )
 
-// runner calls Trim and Copy for each partition. Keeper.mu guards its fields.
+// runner calls Trim, Copy and Sweep for each partition. Keeper.mu guards its fields.
 type runner struct {
 	topics   []*metadata.Topic // the tiered ones
 	changed  chan struct{}
 	stop     func()
-	queue    []*term
-	copiers  int
+	copies   queue
+	sweeps   queue
 	loggedAt time.Time
 }
 
 // schedule says when a term gets its next turn.
 type schedule struct {
-	queued  bool
-	topic   *metadata.Topic
-	seen    int64 // the last stable offset plus the start, which both grow
-	dueAt   time.Time
-	retryAt time.Time
+	topic *metadata.Topic
+	seen  int64 // the last stable offset plus the start, which both grow
+	dueAt time.Time
 }
 
 // Apply follows the images that the set has applied.
@@ -85,10 +85,10 @@ func (k *Keeper) Stop() {
 }
 
 func (k *Keeper) run(ctx context.Context) {
-	var copiers sync.WaitGroup
-	defer copiers.Wait()
+	var workers sync.WaitGroup
+	defer workers.Wait()
 	for ctx.Err() == nil {
-		pause := k.round(ctx, &copiers)
+		pause := k.round(ctx, &workers)
 		select {
 		case <-time.After(pause):
 		case <-k.changed:
@@ -98,7 +98,7 @@ func (k *Keeper) run(ctx context.Context) {
 }
 
 // round gives each partition that needs it a turn, and returns the pause until the next round.
-func (k *Keeper) round(ctx context.Context, copiers *sync.WaitGroup) time.Duration {
+func (k *Keeper) round(ctx context.Context, workers *sync.WaitGroup) time.Duration {
 	k.mu.Lock()
 	topics := k.topics
 	k.mu.Unlock()
@@ -121,8 +121,9 @@ func (k *Keeper) round(ctx context.Context, copiers *sync.WaitGroup) time.Durati
 				pause = min(pause, busyPause)
 			}
 			if due {
-				t.report(ctx, k.Trim(ctx, p))
-				t.enqueue(ctx, copiers)
+				t.report(ctx, uploadsFail, k.Trim(ctx, p))
+				t.queueCopy(ctx, workers)
+				t.queueSweep(ctx, workers)
 			}
 		}
 	}
@@ -136,48 +137,12 @@ func (t *term) due(topic *metadata.Topic, every time.Duration) (due, busy bool) 
 	now, seen := t.o.Now(), t.p.Log().Offsets().LastStable+t.p.Tier().Start
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	failing := t.err != nil && !errors.Is(t.err, tier.ErrReadOnly)
+	failing := t.copying.failing()
 	changed := seen != t.seen || topic != t.topic
-	if due = changed || !now.Before(t.dueAt) || failing && !t.queued && !now.Before(t.retryAt); due {
+	if due = changed || !now.Before(t.dueAt) || failing && !t.copying.queued && !now.Before(t.copying.retryAt); due {
 		t.seen, t.topic, t.dueAt = seen, topic, now.Add(every)
 	}
-	return due, changed || failing || t.queued
-}
-
-func (t *term) enqueue(ctx context.Context, copiers *sync.WaitGroup) {
-	most := t.o.Copiers()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.queued || t.o.Now().Before(t.retryAt) {
-		return
-	}
-	if t.queued, t.queue = true, append(t.queue, t); t.copiers < most {
-		t.copiers++
-		copiers.Go(func() { t.work(ctx) })
-	}
-}
-
-// work is a copier. It ends with the queue.
-func (k *Keeper) work(ctx context.Context) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for len(k.queue) > 0 && ctx.Err() == nil {
-		t := k.queue[0]
-		k.queue = k.queue[1:]
-		k.mu.Unlock()
-		before := t.p.Tier().Stamp
-		more, err := t.copy(ctx)
-		if t.report(ctx, err); t.p.Tier().Stamp != before {
-			t.report(ctx, k.Trim(ctx, t.p))
-		}
-		k.mu.Lock()
-		if t.queued = more; more {
-			k.queue = append(k.queue, t)
-		} else if now := k.o.Now(); err != nil && !errors.Is(err, tier.ErrReadOnly) {
-			t.retryAt = now.Add(min(max(now.Sub(t.failedAt), busyPause), k.o.Interval))
-		}
-	}
-	k.copiers--
+	return due, changed || failing || t.copying.queued
 }
 
 // MayLog reports whether the next line about a failure of the store is due. The snapshots of the cluster share this pace.
@@ -192,11 +157,11 @@ func (k *Keeper) MayLog() bool {
 	return true
 }
 
-func (t *term) report(ctx context.Context, err error) {
+func (t *term) report(ctx context.Context, text string, err error) {
 	if err == nil || err == tier.ErrReadOnly || ctx.Err() != nil {
 		return
 	}
 	if t.MayLog() {
-		t.o.Logger.Error("tiered storage fails; records stay on the disk until they are uploaded", "topic", t.p.Topic(), "partition", t.p.ID(), "err", err)
+		t.o.Logger.Error(text, "topic", t.p.Topic(), "partition", t.p.ID(), "err", err)
 	}
 }

@@ -22,8 +22,6 @@ type term struct {
 	rest    atomic.Pointer[tier.Span] // the part of a segment after the pointer; to measure it wakes the log
 
 	// Only Copy uses these.
-	sweepAt    time.Time
-	sweepPause time.Duration
 	uploadedAt time.Time
 	goal       goal
 	unsure     bool  // the outcome of the last commit is unknown
@@ -34,9 +32,9 @@ type term struct {
 	within   time.Duration
 	behind   bool
 	pending  int64
-	err      error
-	failedAt time.Time
-	unknown  string
+	copying  task
+	sweeping task
+	garbage
 	schedule
 }
 
@@ -59,7 +57,7 @@ func (k *Keeper) term(p *replica.Partition) *term {
 		now := k.o.Now()
 		t = &term{
 			Keeper: k, p: p, epoch: s.LeaderEpoch, cluster: cluster, folder: tier.FolderOf(cluster, p.Edition().String(), p.ID()),
-			complete: now, sweepAt: now.Add(k.o.Interval), sweepPause: k.o.Interval,
+			complete: now, garbage: garbage{settled: k.sequence.Load(), sweepAt: now.Add(k.o.Interval), sweepPause: k.o.Interval},
 		}
 		k.terms[p] = t
 	}

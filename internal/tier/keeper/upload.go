@@ -9,15 +9,19 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"blumfeld/internal/bucket"
 	"blumfeld/internal/tier"
 	"blumfeld/protocol/batch"
 )
 
 // uploadSome adds objects to a manifest. After an error the manifest has those before.
 func (t *term) uploadSome(ctx context.Context, v view, m *tier.Manifest, to int64) error {
-	sent := int64(0)
+	sent, pending := int64(0), bytesOf(v.pending)
+	if pending >= hurryFrom*int64(t.o.ObjectBytes) {
+		ctx = bucket.WithJob(ctx, bucket.Backlog)
+	}
 	for range objectsPerCommit {
-		if m.End >= to && !t.fills(v, sent) || t.o.Now().Sub(v.now) > t.o.Interval && sent > 0 {
+		if m.End >= to && !t.fills(v, sent) || sent > 0 && (t.o.Now().Sub(v.now) > t.o.Interval || t.keepsWaiting(pending-sent)) {
 			break
 		}
 		n, err := t.upload(ctx, v, m)
