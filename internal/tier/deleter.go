@@ -9,6 +9,9 @@ import (
 // keysPerDelete is what S3 takes in one request.
 const keysPerDelete = 1000
 
+// ManifestsFolder returns the folder of the manifests, which are deleted first.
+func (f Folder) ManifestsFolder() string { return string(f) + manifestsFolder }
+
 // Deleter deletes objects while they are listed, so that its memory does not grow with their number.
 type Deleter struct {
 	Bucket  bucket.Store

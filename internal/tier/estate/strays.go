@@ -1,7 +1,9 @@
 package estate
 
 import (
+	"cmp"
 	"context"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,23 +35,26 @@ func (j Janitor) findStrays(ctx context.Context, image *metadata.Image, name str
 		return false, nil
 	}
 	partitions, err := j.Bucket.Folders(ctx, tier.TopicFolder(j.ID, name))
+	if err != nil {
+		return false, err
+	}
 	for _, text := range slices.Sorted(slices.Values(partitions)) {
 		n, bad := strconv.ParseUint(text, 10, 31)
-		if err != nil || bad != nil || exists && int(n) < len(t.Partitions) && t.Partitions[n].History <= e.History {
+		if bad != nil || exists && int(n) < len(t.Partitions) && t.Partitions[n].History <= e.History {
 			continue
 		}
 		s := Stray{Folder: tier.FolderOf(j.ID, name, int32(n)), Partition: int32(n)}
-		var manifests, others []string
-		if manifests, others, s.Bytes, err = j.objects(ctx, s.Folder); err != nil {
-			break
+		manifest, unlisted := j.measure(ctx, &s)
+		if unlisted != nil {
+			return found, unlisted
 		}
 		if s.Bytes == 0 {
-			err = j.delete(ctx, j.owner(image), manifests, others)
+			err = cmp.Or(err, j.DeleteStray(ctx, s))
 			continue
 		}
 		if exists {
 			s.Topic = t.Name
-		} else if m := new(tier.Manifest); len(manifests) > 0 && tier.ReadJSON(ctx, j.Bucket, manifests[0], m) == nil {
+		} else if m := new(tier.Manifest); manifest != "" && tier.ReadJSON(ctx, j.Bucket, manifest, m) == nil {
 			s.Topic = m.Topic
 		}
 		found = true
@@ -69,29 +74,22 @@ func deletedLater(e metadata.Edition, marks []string) bool {
 	return false
 }
 
-// objects returns what brokers have written to a folder, and the size of the records.
-func (j Janitor) objects(ctx context.Context, f tier.Folder) (manifests, others []string, bytes int64, err error) {
-	err = j.Bucket.List(ctx, string(f), func(o bucket.Object) error {
-		switch _, kind, ok := f.Parse(o.Key); {
-		case !ok:
-		case kind == tier.KindManifest:
-			manifests = append(manifests, o.Key)
-		case kind == tier.KindRecords:
-			bytes += o.Size
-			fallthrough
-		default:
-			others = append(others, o.Key)
+// measure sets the size of a stray's records, and returns the key of one of its manifests, or "".
+func (j Janitor) measure(ctx context.Context, s *Stray) (manifest string, err error) {
+	err = j.Bucket.List(ctx, string(s.Folder), func(o bucket.Object) error {
+		if _, kind, ok := s.Folder.Parse(o.Key); ok && kind == tier.KindManifest {
+			manifest = o.Key
+		} else if ok && kind == tier.KindRecords {
+			s.Bytes += o.Size
 		}
 		return nil
 	})
-	return manifests, others, bytes, err
+	return manifest, err
 }
 
 // DeleteStray deletes what Sweep has found.
 func (j Janitor) DeleteStray(ctx context.Context, s Stray) error {
-	manifests, others, _, err := j.objects(ctx, s.Folder)
-	if err != nil {
-		return err
-	}
-	return j.delete(ctx, j.owner(j.Controller.Image()), manifests, others)
+	folder := string(s.Folder)
+	topic, _ := path.Split(strings.TrimSuffix(folder, "/"))
+	return j.delete(ctx, j.owner(j.Controller.Image()), topic, []string{s.Folder.ManifestsFolder()}, folder)
 }
