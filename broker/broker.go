@@ -171,6 +171,7 @@ func (c Config) runNode(ctx context.Context, n *node, begun time.Time) error {
 		c.Logger.Info("stopped while starting", "err", err)
 	default:
 		c.Logger.Info("stopping")
+		n.prepareStopUploads()
 	}
 	return nil
 }

@@ -69,6 +69,7 @@ type node struct {
 	prover       *identity.Prover
 	keeper       *keeper.Keeper
 	steward      *steward.Steward // nil without a bucket
+	lastUploads  stopUploads
 	copier       *copier.Copier
 	mirrors      *mirrors.Manager
 	reader       *reader.Reader
@@ -97,7 +98,9 @@ func (s stack) unwind() {
 }
 
 func (n *node) close() {
+	n.uploadBeforeLeaving()
 	n.front.unwind()
+	n.uploadAfterServing()
 	n.parts.unwind()
 }
 

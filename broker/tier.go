@@ -4,8 +4,11 @@ import (
 	"context"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"blumfeld/broker/api"
 	"blumfeld/broker/config"
+	"blumfeld/broker/internal/steward"
 	"blumfeld/broker/settings"
 	"blumfeld/broker/throttle"
 	"blumfeld/internal/backoff"
@@ -27,7 +30,11 @@ func (n *node) addTier(deps *api.Deps, live *settings.Live) {
 					quota.Add(n.Now(), bytes)
 					break
 				}
-				backoff.Sleep(ctx, min(wait, time.Second)) // the rate can change
+				if wait > time.Second {
+					backoff.Sleep(ctx, time.Second) // the rate can change
+				} else {
+					backoff.Sleep(ctx, wait+time.Duration(bytes)) // the smallest upload wakes first, so new records do not wait behind a history
+				}
 			}
 			return ctx.Err()
 		},
@@ -38,4 +45,47 @@ func (n *node) addTier(deps *api.Deps, live *settings.Live) {
 	})
 	n.parts.push(n.keeper.Stop)
 	deps.Tier = n.keeper
+}
+
+// stopUploads gives the bucket what it lacks when the broker is told to stop. Its zero value does nothing.
+type stopUploads struct {
+	keeper  *keeper.Keeper
+	steward *steward.Steward
+	left    time.Duration // of blumfeld.tier.stop.ms
+}
+
+// prepareStopUploads is for a node that has started, and stops at its user's wish. After a failure its records prove nothing.
+func (n *node) prepareStopUploads() {
+	if n.steward != nil && !config.TierReadOnly.Of(n.Values) {
+		n.lastUploads = stopUploads{n.keeper, n.steward, config.Millis(config.TierStopMs.Of(n.Values))}
+	}
+}
+
+// uploadBeforeLeaving runs while a member still serves. If all nodes stop, its successors and the controllers may not be there later.
+func (n *node) uploadBeforeLeaving() {
+	if u := &n.lastUploads; u.left > 0 && !n.cluster.Alone() {
+		_ = u.flush(u.left * 4 / 5) // the second pass tries again, and tells what is left
+	}
+}
+
+// uploadAfterServing runs when no more records arrive.
+func (n *node) uploadAfterServing() {
+	if u := &n.lastUploads; u.left > 0 {
+		if err := u.flush(u.left); err != nil {
+			n.Logger.Warn("the broker stops although the bucket lacks some of its latest data", "err", err,
+				"remedy", "keep the disks; if the store only needs more time, raise "+config.TierStopMs.Name())
+		}
+	}
+}
+
+func (u *stopUploads) flush(limit time.Duration) error {
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	var both errgroup.Group
+	both.Go(func() error { return u.keeper.Flush(ctx) })
+	both.Go(func() error { return u.steward.Flush(ctx) })
+	err := both.Wait()
+	u.left = max(u.left-time.Since(began), u.left-limit)
+	return err
 }

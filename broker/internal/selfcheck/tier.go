@@ -26,6 +26,8 @@ import (
 // tierPatience is how long uploads may fail or be late until this is a problem. Each store has short outages.
 const tierPatience = 30 * time.Second
 
+const garbageStays = "Needless objects stay meanwhile."
+
 // Tier tells how the tiered storage of a broker is doing. The errors of the store are in the remedies, which need Describe on the cluster.
 type Tier struct {
 	Node    int32
@@ -74,8 +76,10 @@ func (t Tier) AddFindings(v *verdict.Verdict, sees Sees) {
 	t.checkUploads(v, sees)
 	t.checkReads(v, sees)
 	s := t.Steward.Status()
-	if s.Err != nil {
-		failures{t.me(), s.Err, s.Failing}.report(v, "snapshots or deletions in the bucket fail on", "A recovery would get old metadata and offsets.")
+	if s.Deleting {
+		failures{t.me(), s.Err, s.Failing}.report(v, "deletions in the bucket fail on", garbageStays)
+	} else if s.Err != nil {
+		failures{t.me(), s.Err, s.Failing}.report(v, "snapshots in the bucket fail on", "A recovery would get old metadata and offsets.")
 	}
 	checkOwner(v, s.TakenOver)
 	noteUnknown(v, s.Unknown)
@@ -113,7 +117,7 @@ func (t Tier) checkUploads(v *verdict.Verdict, sees Sees) {
 	sorts.By(all, func(a, b keeper.Status) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
-	var failing, lost failures
+	var failing, deleting, lost failures
 	var late, unknown []string
 	var trims []verdict.Command
 	for _, s := range all {
@@ -123,16 +127,19 @@ func (t Tier) checkUploads(v *verdict.Verdict, sees Sees) {
 		case errors.Is(s.Err, bucket.ErrNotFound) || errors.Is(s.Err, bucket.ErrDamaged):
 			lost.add(t.place(s.Topic, s.Partition), s.Err, 0)
 			trims = append(trims, t.giveUpManifest(s)...)
-		case s.Err != nil:
+		case s.Err != nil && !s.Deleting:
 			failing.add(t.place(s.Topic, s.Partition), s.Err, s.Failing)
 		case s.Late >= tierPatience:
 			late = append(late, t.place(s.Topic, s.Partition))
+		case s.Deleting:
+			deleting.add(t.place(s.Topic, s.Partition), s.Err, s.Failing)
 		}
 		if s.Unknown != "" {
 			unknown = append(unknown, s.Unknown)
 		}
 	}
 	failing.report(v, "uploads fail", "Records stay on the disk meanwhile.")
+	deleting.report(v, "deletions in the bucket fail", garbageStays)
 	v.Problems.Add("tier_damaged", "the list of objects is missing or damaged", lost.subjects, fmt.Sprintf("The error is: %v.", lost.err), trims...)
 	v.Problems.Add("tier_lagging", "uploads are late", late,
 		"The store is slow or hangs, or "+config.RemoteLogManagerCopyMaxBytesPerSecond.Name()+" is too low. Records stay on the disk meanwhile.", verdict.Wait())

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -43,17 +44,27 @@ type Options struct {
 type Steward struct {
 	o       Options
 	cluster estate.Cluster
-	jobs    [2]job  // apart, because the deletion of a large topic takes long
+	jobs    [3]job  // apart, so that none waits for another
 	urgent  []int64 // a change of these numbers does not wait for the period; only Apply uses them
 	uploads
 
-	mu      sync.Mutex // also guards the errors of the jobs
-	unknown []string
-	strays  []estate.Stray // replaced, never changed
+	mu       sync.Mutex // also guards the errors of the jobs
+	unknown  []string
+	strays   []estate.Stray      // replaced, never changed
+	needless map[string][]string // the keys of old snapshots, by part
+	stopped  bool
 }
+
+// The indexes of the jobs.
+const (
+	uploading = iota
+	cleaning
+	pruning
+)
 
 type job struct {
 	failure  string
+	share    bucket.Job
 	round    func(context.Context, *metadata.Image) error
 	first    time.Duration // the pause after a change, which then grows to the period; 0: always the period
 	changed  chan struct{}
@@ -65,10 +76,11 @@ type job struct {
 
 // New returns a steward, which begins with the first Apply.
 func New(o Options) *Steward {
-	s := &Steward{o: o, cluster: estate.Cluster{Bucket: o.Bucket, ID: o.Controller.Image().ClusterID()}}
+	s := &Steward{o: o, cluster: estate.Cluster{Bucket: o.Bucket, ID: o.Controller.Image().ClusterID()}, needless: make(map[string][]string)}
 	s.jobs = [...]job{
-		{failure: "cannot upload the snapshots from which the cluster could come back", round: s.upload},
-		{failure: "cannot look for the objects of deleted topics", round: s.clean, first: config.Millis(config.RemoteLogManagerTaskIntervalMs.Of(o.Values()))},
+		uploading: {failure: "cannot upload the snapshots from which the cluster could come back", share: bucket.Snapshots, round: s.upload},
+		pruning:   {failure: "cannot delete old snapshots", share: bucket.Deletions, round: s.prune},
+		cleaning:  {failure: "cannot delete the objects of deleted topics", share: bucket.Deletions, round: s.clean, first: config.Millis(config.RemoteLogManagerTaskIntervalMs.Of(o.Values()))},
 	}
 	return s
 }
@@ -84,7 +96,9 @@ func (s *Steward) Apply(image *metadata.Image) {
 			urgent = append(append(urgent, t.ModRevision, t.ConfigRevision), t.Histories()...)
 		}
 	}
-	if slices.Equal(urgent, s.urgent) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if slices.Equal(urgent, s.urgent) || s.stopped {
 		return
 	}
 	s.urgent = urgent
@@ -92,17 +106,24 @@ func (s *Steward) Apply(image *metadata.Image) {
 		j := &s.jobs[i]
 		if j.stop == nil {
 			j.changed = make(chan struct{}, 1)
-			j.stop = background.Go(func(ctx context.Context) { s.run(ctx, j) })
+			j.stop = background.Go(func(ctx context.Context) { s.run(bucket.WithJob(ctx, j.share), j) })
 		}
-		select {
-		case j.changed <- struct{}{}:
-		default:
-		}
+		j.wake()
 	}
 }
 
-// Stop ends all work and waits for it. Apply must not be called any more.
+func (j *job) wake() {
+	select {
+	case j.changed <- struct{}{}:
+	default:
+	}
+}
+
+// Stop ends all jobs for good, and waits for them.
 func (s *Steward) Stop() {
+	s.mu.Lock()
+	s.stopped = true
+	s.mu.Unlock()
 	for i := range s.jobs {
 		if stop := s.jobs[i].stop; stop != nil {
 			stop()
@@ -115,6 +136,7 @@ type Status struct {
 	Unknown   []string      // folders that are kept, although no tiered topic has them; only one broker looks for them
 	Err       error         // of the last attempt to upload snapshots or to delete; never tier.ErrReadOnly
 	Failing   time.Duration // for so long all attempts have failed
+	Deleting  bool          // Err is about a deletion, and the snapshots go on
 	TakenOver bool
 }
 
@@ -129,7 +151,7 @@ func (s *Steward) Status() Status {
 	for i := range s.jobs {
 		j := &s.jobs[i]
 		if j.err != nil && status.Err == nil {
-			status.Err, status.Failing = j.err, s.o.Now().Sub(j.failedAt)
+			status.Err, status.Failing, status.Deleting = j.err, s.o.Now().Sub(j.failedAt), i != uploading
 		}
 		status.TakenOver = status.TakenOver || j.deposed
 	}
@@ -192,9 +214,9 @@ func (s *Steward) clean(ctx context.Context, image *metadata.Image) (err error) 
 	if s.presides(image) {
 		j := s.janitor()
 		j.Found = func(found estate.Stray) { strays = append(strays, found) }
-		if err = j.Bury(ctx); err == nil {
-			unknown, err = j.Sweep(ctx)
-		}
+		unburied := j.Bury(ctx)
+		unknown, err = j.Sweep(ctx)
+		err = cmp.Or(unburied, err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -203,6 +225,24 @@ func (s *Steward) clean(ctx context.Context, image *metadata.Image) (err error) 
 	}
 	s.unknown, s.strays = unknown, strays
 	return err
+}
+
+// prune deletes the snapshots that newer ones have made needless.
+func (s *Steward) prune(ctx context.Context, _ *metadata.Image) error {
+	s.mu.Lock()
+	needless := maps.Clone(s.needless)
+	s.mu.Unlock()
+	var failed error
+	for part, keys := range needless {
+		err := s.o.Bucket.Delete(ctx, keys...)
+		failed = cmp.Or(failed, err)
+		s.mu.Lock()
+		if err == nil && slices.Equal(s.needless[part], keys) {
+			delete(s.needless, part)
+		}
+		s.mu.Unlock()
+	}
+	return failed
 }
 
 func (s *Steward) janitor() estate.Janitor {

@@ -2,13 +2,13 @@ package steward
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"strings"
+
+	"golang.org/x/sync/errgroup"
 
 	"blumfeld/broker/config"
 	"blumfeld/broker/registry"
@@ -24,49 +24,74 @@ func ownTopics() []string {
 	return []string{metadata.SchemasTopic, metadata.ConsumerOffsetsTopic, metadata.ShareGroupStateTopic}
 }
 
-// uploads is what only the job with the snapshots uses.
+// partsAtOnce bounds the snapshots that are in memory.
+const partsAtOnce = 8
+
+// uploads is what only the job with the snapshots uses, and Flush after it.
 type uploads struct {
 	lineage string
 	owner   tier.Owner
-	saved   map[string]any // for each part, what its last snapshot came from; nil until `owner` has its claim
+	parts   map[string]*part // nil until `owner` has its claim
 	idle    map[tier.Folder]estate.Idle
+	flushed bool // Flush is done with the metadata and the schemas
 }
 
-// upload saves the parts that have changed.
-func (s *Steward) upload(ctx context.Context, image *metadata.Image) (err error) {
+type part struct {
+	estate.Part
+	term   any // while this stays, no other broker writes the part
+	source any // what its last snapshot came from
+}
+
+// part forgets what it knows of a part in each new term.
+func (s *Steward) part(name string, term any) *part {
+	if p := s.parts[name]; p == nil || p.term != term {
+		s.parts[name] = &part{Part: estate.Part{Name: name}, term: term}
+	}
+	return s.parts[name]
+}
+
+// upload saves the parts that have changed. One that fails stops no other.
+func (s *Steward) upload(ctx context.Context, image *metadata.Image) error {
+	if ok, err := s.claim(ctx, image); !ok {
+		return err
+	}
+	var saves errgroup.Group
+	saves.SetLimit(partsAtOnce)
+	if s.presides(image) {
+		p := s.metadataPart(image)
+		saves.Go(func() error { return s.saveMetadata(ctx, p, s.presides) })
+	} else {
+		delete(s.parts, estate.MetadataPart)
+	}
+	for _, name := range ownTopics() {
+		s.savePartitions(ctx, &saves, image, name, true)
+	}
+	saves.Go(func() error { return s.saveIdle(ctx) })
+	return saves.Wait()
+}
+
+// claim reports whether this cluster writes snapshots.
+func (s *Steward) claim(ctx context.Context, image *metadata.Image) (ok bool, err error) {
 	if s.lineage == "" {
 		if s.lineage, err = lineage(ctx, s.o.Store); err != nil {
-			return err
+			return false, err
 		}
 	}
 	// A new machine that is started before `recover` must not leave a second cluster in the bucket.
 	owner := image.TierOwner()
-	if owner.ReadOnly || config.TierReadOnly.Of(s.o.Values()) || image.TopicCount() == 0 && s.saved == nil {
-		return nil
+	if owner.ReadOnly || config.TierReadOnly.Of(s.o.Values()) || image.TopicCount() == 0 && s.parts == nil {
+		return false, nil
 	}
-	if s.saved == nil || owner != s.owner {
+	if s.parts == nil || owner != s.owner {
 		if err := owner.Check(ctx, s.o.Bucket, s.cluster.ID); err != nil {
-			return err
+			return false, err
 		}
 		if err := s.cluster.Claim(ctx, owner.Generation, s.lineage); err != nil {
-			return err
+			return false, err
 		}
-		s.owner, s.saved = owner, make(map[string]any)
+		s.owner, s.parts = owner, make(map[string]*part)
 	}
-	if !s.presides(image) {
-		delete(s.saved, estate.MetadataPart)
-	} else if err := s.saveMetadata(ctx); err != nil {
-		return err
-	}
-	for _, name := range ownTopics() {
-		t, _ := image.Topic(name)
-		for n := range image.LedPartitions(name, s.o.NodeID) {
-			if err = cmp.Or(err, s.savePartition(ctx, t, n)); errors.Is(err, tier.ErrReadOnly) { // one damaged log must not stop the others
-				return err
-			}
-		}
-	}
-	return cmp.Or(err, s.saveIdle(ctx))
+	return true, nil
 }
 
 func lineage(ctx context.Context, s store.Store) (string, error) {
@@ -85,32 +110,49 @@ func lineage(ctx context.Context, s store.Store) (string, error) {
 	}
 }
 
-// save uploads a part unless `source` is as for its last snapshot. `take` gets the newest metadata.
-func (s *Steward) save(ctx context.Context, part string, source any, take func(*metadata.Image) (estate.Snapshot, error)) error {
-	if s.saved[part] == source {
+// save uploads a part unless `source` is as for its last snapshot. With `prove`, `take` gets the newest metadata.
+func (s *Steward) save(ctx context.Context, p *part, source any, prove bool, take func(*metadata.Image) (estate.Snapshot, error)) error {
+	if p.source == source {
 		return nil
 	}
-	delete(s.saved, part)
-	err := s.cluster.Save(ctx, s.owner, part, func() (estate.Snapshot, error) {
-		now := s.o.Now()
-		image, err := s.o.Controller.Sync(ctx)
-		if err != nil {
-			return estate.Snapshot{}, err
+	p.source = nil
+	needless, err := s.cluster.Save(ctx, s.owner, &p.Part, func() (snapshot estate.Snapshot, err error) {
+		now, image := s.o.Now(), s.o.Controller.Image()
+		if prove {
+			if image, err = s.o.Controller.Sync(ctx); err != nil {
+				return snapshot, err
+			}
 		}
-		snapshot, err := take(image)
-		snapshot.Time, snapshot.Revision = now.UnixMilli(), image.Revision()
+		snapshot, err = take(image)
+		snapshot.Time, snapshot.Revision, snapshot.Unproved = now.UnixMilli(), image.Revision(), !prove
 		return snapshot, err
 	})
-	switch err {
-	case nil:
-		s.saved[part] = source
-	case errSkip:
+	if err == errSkip || err == estate.ErrDeposed {
 		return nil
+	} else if err != nil {
+		return err
 	}
-	return err
+	if p.source = source; len(needless) > 0 {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.needless[p.Name] = needless
+		s.jobs[pruning].wake()
+	}
+	return nil
 }
 
-func (s *Steward) saveMetadata(ctx context.Context) error {
+// metadataPart has a new term when a broker has stopped, because each one writes this part then.
+func (s *Steward) metadataPart(image *metadata.Image) *part {
+	var epochs []int64
+	for _, b := range image.Brokers() {
+		if !b.Fenced {
+			epochs = append(epochs, b.Epoch)
+		}
+	}
+	return s.part(estate.MetadataPart, fmt.Sprint(epochs))
+}
+
+func (s *Steward) saveMetadata(ctx context.Context, p *part, hasJob func(*metadata.Image) bool) error {
 	var body bytes.Buffer
 	read := func() error {
 		body.Reset()
@@ -119,16 +161,16 @@ func (s *Steward) saveMetadata(ctx context.Context) error {
 	if err := read(); err != nil {
 		return err
 	}
-	err := s.save(ctx, estate.MetadataPart, sha256.Sum256(body.Bytes()), func(image *metadata.Image) (estate.Snapshot, error) {
-		if !s.presides(image) {
+	err := s.save(ctx, p, sha256.Sum256(body.Bytes()), true, func(image *metadata.Image) (estate.Snapshot, error) {
+		if !hasJob(image) {
 			return estate.Snapshot{}, errSkip
 		}
 		v, err := s.o.Values(), read()
 		defaults := v.Topic(nil)
 		return estate.Snapshot{Authorizer: v.Policy() != nil, RetentionMs: defaults.RetentionMs, RetentionBytes: defaults.RetentionBytes, Body: body.Bytes()}, err
 	})
-	if s.saved[estate.MetadataPart] != nil { // the second read can differ
-		s.saved[estate.MetadataPart] = sha256.Sum256(body.Bytes())
+	if p.source != nil { // the second read can differ
+		p.source = sha256.Sum256(body.Bytes())
 	}
 	return err
 }
@@ -160,43 +202,56 @@ func portable(key string) bool {
 	return len(entries) == 1 && !entries[0].Sensitive
 }
 
-// led returns a partition if both the image and the replica say that this broker leads it.
+// led returns a partition if both the image and the replica say that this broker leads it, or that nobody has led it since.
 func (s *Steward) led(image *metadata.Image, id [16]byte, n int32) *replica.Partition {
 	t, ok := image.TopicByID(id)
-	if !ok || t.Partitions[n].Leader != s.o.NodeID {
+	if !ok {
 		return nil
 	}
 	p, err := s.o.Set.GetByID(id, t.Name, n)
-	if err != nil || p.CheckLeader(t.Partitions[n].LeaderEpoch) != nil {
+	if err != nil || t.Partitions[n].LastLeader() != s.o.NodeID || !p.LedLast(t.Partitions[n].LeaderEpoch) {
 		return nil
 	}
 	return p
 }
 
-func (s *Steward) savePartition(ctx context.Context, t *metadata.Topic, n int32) error {
-	p := s.led(s.o.Controller.Image(), t.ID, n)
-	if p == nil || t.Name == metadata.SchemasTopic && n > 0 {
-		return nil
+func partName(topic string, n int32) string { return fmt.Sprintf("%s-%d", topic, n) }
+
+func snapshotOf(t *metadata.Topic, n int32) estate.Snapshot {
+	return estate.Snapshot{Topic: t.Name, TopicID: metadata.FormatID(t.ID), Partition: n, Partitions: len(t.Partitions)}
+}
+
+func (s *Steward) savePartitions(ctx context.Context, saves *errgroup.Group, image *metadata.Image, topic string, prove bool) {
+	t, ok := image.Topic(topic)
+	for n := int32(0); ok && int(n) < len(t.Partitions) && (topic != metadata.SchemasTopic || n == 0); n++ {
+		if p := s.led(image, t.ID, n); p != nil {
+			epoch := t.Partitions[n].LeaderEpoch
+			to := s.part(partName(topic, n), [...]any{t.ID, epoch})
+			saves.Go(func() error { return s.savePartition(ctx, to, t, p, epoch, prove) })
+		}
 	}
+}
+
+func (s *Steward) savePartition(ctx context.Context, to *part, t *metadata.Topic, p *replica.Partition, epoch int32, prove bool) error {
 	// The end of the log, because the high watermark of a new leader can be below the last snapshot.
-	epoch, end := p.State().LeaderEpoch, p.Log().Offsets().LogEnd
+	end := p.Log().Offsets().LogEnd
 	if end == 0 { // it may have lost its records
 		return nil
 	}
-	return s.save(ctx, fmt.Sprintf("%s-%d", t.Name, n), [...]any{t.ID, epoch, end}, func(image *metadata.Image) (_ estate.Snapshot, err error) {
-		snapshot := estate.Snapshot{Topic: t.Name, TopicID: metadata.FormatID(t.ID), Partition: n, Partitions: len(t.Partitions)}
+	return s.save(ctx, to, end, prove, func(image *metadata.Image) (_ estate.Snapshot, err error) {
+		snapshot := snapshotOf(t, p.ID())
 		switch f := NewFold(t.Name); {
-		case s.led(image, t.ID, n) == nil:
+		case s.led(image, t.ID, p.ID()) == nil:
 			return snapshot, errSkip
 		case t.Name != metadata.SchemasTopic:
 			err = replica.ReadBatches(ctx, p.Log, end, f.Add)
 			snapshot.Body = Batches(f.Records(), 0, 0)
-		case p.Log().Offsets().LastStable < end: // the registry shows only committed records, so the next round tries again
+		case p.Log().Offsets().LastStable < end || p.CheckLeader(epoch) != nil: // the registry shows only committed records, so the next round tries again
 			return snapshot, errSkip
 		default:
 			_, snapshot.Body, err = s.o.Schemas(ctx)
 		}
-		if p.CheckLeader(epoch) != nil {
+		if !p.LedLast(epoch) {
 			return snapshot, errSkip
 		}
 		return snapshot, err

@@ -100,6 +100,7 @@ type process struct {
 	member *member
 	log    *logBuffer
 	ready  atomic.Bool
+	killed atomic.Bool
 	cancel context.CancelFunc
 	ended  chan struct{}
 	err    error // of Run
@@ -243,6 +244,9 @@ func (m *machines) launch(i int) {
 	if adjust := m.node[i].adjust; adjust != nil {
 		adjust(&c)
 	}
+	if c.Bucket != nil {
+		c.Bucket = whileAlive{c.Bucket, &p.killed}
+	}
 	m.node[i].process = p
 	m.running.Go(func() {
 		defer close(p.ended)
@@ -310,10 +314,11 @@ func (m *machines) Stop(i int) {
 
 func (m *machines) Kill(i int) { m.end(i, (*vfs.Mem).Clone) }
 
-// end ends a node at once. Its goroutines still clean up, but they reach neither the network, nor the quorum, nor the disk of the next
+// end ends a node at once. Its goroutines still clean up, but they reach neither the network, nor the quorum, nor the bucket, nor the disk of the next
 // start: `left` makes this disk.
 func (m *machines) end(i int, left func(*vfs.Mem) *vfs.Mem) {
 	n := m.node[i]
+	n.killed.Store(true)
 	n.host.Kill()
 	n.member.leave(electionTimeout)
 	n.disk = left(n.disk)

@@ -10,6 +10,7 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/bucket"
 	"blumfeld/internal/bucket/buckettest"
 	"blumfeld/internal/tier"
 )
@@ -48,7 +49,8 @@ func (f *fixture) create() {
 
 func (f *fixture) remove() {
 	results, _ := f.Controller.DeleteTopics(f.Context(), []controller.TopicRef{{ID: f.id}})
-	f.check(results[0].Err)
+	_, err := f.Controller.Sync(f.Context())
+	f.check(errors.Join(results[0].Err, err))
 }
 
 // upload writes a manifest with one record.
@@ -92,6 +94,110 @@ func TestDeletionAfterEachFailure(t *testing.T) {
 		f.check(f.Bury(t.Context()))
 		if left, _ := f.Controller.TierDeletions(t.Context()); !f.found().Deleted || len(left)+len(f.objects.Keys(string(f.folder))) > 0 {
 			t.Errorf("call %d leaves %v and %v", call, left, f.objects.Keys(""))
+		}
+	}
+}
+
+var errRefused = errors.New("refused")
+
+func TestRefusedTopicStopsNoOther(t *testing.T) {
+	for _, op := range []buckettest.Op{buckettest.Put, buckettest.Get, buckettest.List, buckettest.Delete} {
+		f := newFixture(t)
+		var folders []tier.Folder
+		for id := range byte(3) {
+			f.id = [16]byte{id + 1}
+			f.folder = tier.FolderOf("c", metadata.FormatID(f.id), 0)
+			folders = append(folders, f.folder)
+			f.create()
+			f.upload(tier.Stamp{Sequence: 1})
+			f.remove()
+		}
+		refuse := func(_ context.Context, c buckettest.Call) error {
+			if c.Op == op && strings.Contains(c.Key, metadata.FormatID([16]byte{2})) {
+				return errRefused
+			}
+			return nil
+		}
+		want := func(err error) {
+			t.Helper()
+			if left := f.objects.Keys("c/topics/"); !errors.Is(err, errRefused) || !slices.Equal(left, f.objects.Keys(string(folders[1]))) {
+				t.Errorf("without %s, the error is %v, and %q are left", op, err, left)
+			}
+		}
+		f.objects.Before(refuse)
+		want(f.Bury(t.Context()))
+		if left, _ := f.Controller.TierDeletions(t.Context()); len(left) != 1 {
+			t.Errorf("without %s, the deletions %v are left", op, left)
+		}
+		f.objects.Before(nil)
+		if f.check(f.Bury(t.Context())); op == buckettest.Put {
+			continue // a sweep writes nothing
+		}
+		for _, f.folder = range folders {
+			f.upload(tier.Stamp{Sequence: 2})
+		}
+		f.objects.Before(refuse)
+		_, err := f.Sweep(t.Context())
+		want(err)
+	}
+}
+
+func TestMarkedTopicIsDeletedFromFullStore(t *testing.T) {
+	f := newFixture(t)
+	f.create()
+	f.upload(tier.Stamp{Sequence: 1})
+	f.remove()
+	f.objects.Before(buckettest.Fail(errRefused, buckettest.Delete))
+	f.Bury(t.Context())
+	f.objects.Before(buckettest.Fail(errRefused, buckettest.Put))
+	if f.check(f.Bury(t.Context())); len(f.objects.Keys("c/topics/")) > 0 {
+		t.Error(f.objects.Keys(""))
+	}
+}
+
+// inHand counts the keys that are listed and not deleted.
+type inHand struct {
+	bucket.Store
+	keys, most int
+}
+
+func (h *inHand) List(ctx context.Context, folder string, visit func(bucket.Object) error) error {
+	return h.Store.List(ctx, folder, func(o bucket.Object) error {
+		h.keys++
+		h.most = max(h.most, h.keys)
+		return visit(o)
+	})
+}
+
+func (h *inHand) Delete(ctx context.Context, keys ...string) error {
+	h.keys -= len(keys)
+	return h.Store.Delete(ctx, keys...)
+}
+
+func TestDeletionHoldsFewKeys(t *testing.T) {
+	for name, remove := range map[string]func(*fixture) error{
+		"topic": func(f *fixture) error { f.remove(); return f.Bury(t.Context()) },
+		"stray": func(f *fixture) error { return f.DeleteStray(t.Context(), Stray{Folder: f.folder}) },
+	} {
+		f := newFixture(t)
+		f.create()
+		for i := range int64(2500) {
+			f.upload(tier.Stamp{Sequence: i + 1})
+		}
+		h, records := &inHand{Store: f.objects}, false
+		f.objects.Before(func(_ context.Context, c buckettest.Call) error {
+			if c.Op != buckettest.Delete {
+				return nil
+			}
+			manifest := strings.HasSuffix(c.Key, string(tier.KindManifest))
+			if records = records || !manifest; records && manifest {
+				return errors.New("a manifest has outlived records")
+			}
+			return nil
+		})
+		f.Bucket = h
+		if f.check(remove(f)); h.most > 1000 || len(f.objects.Keys("c/topics/")) > 0 {
+			t.Errorf("%s: %d keys were in hand, and %d objects are left", name, h.most, len(f.objects.Keys("c/topics/")))
 		}
 	}
 }
@@ -143,7 +249,13 @@ func TestDrillBesideALivingOwner(t *testing.T) {
 }
 
 func (f *fixture) save(generation, revision int64, body string) error {
-	return f.Save(f.Context(), tier.Owner{Generation: generation}, "p", func() (Snapshot, error) { return Snapshot{Revision: revision, Body: []byte(body)}, nil })
+	return f.saveAs(&Part{Name: "p"}, generation, Snapshot{Revision: revision, Body: []byte(body)})
+}
+
+func (f *fixture) saveAs(p *Part, generation int64, s Snapshot) error {
+	needless, err := f.Save(f.Context(), tier.Owner{Generation: generation}, p, func() (Snapshot, error) { return s, nil })
+	f.objects.Remove(needless...)
+	return err
 }
 
 func (f *fixture) wantSnapshot(body string) []error {
@@ -160,16 +272,38 @@ func TestOrderOfSnapshots(t *testing.T) {
 	f.check(f.save(0, 100, "first"))
 	f.check(f.save(0, 5, "the revisions have gone back"))
 	f.wantSnapshot("the revisions have gone back")
-	f.check(f.Save(t.Context(), tier.Owner{}, "p", func() (Snapshot, error) {
+	_, err := f.Save(t.Context(), tier.Owner{}, &Part{Name: "p"}, func() (Snapshot, error) {
 		return Snapshot{Revision: 6, Body: []byte("deposed")}, f.save(0, 7, "successor")
-	}))
+	})
+	f.check(err)
 	f.wantSnapshot("successor")
-	_, err := f.TakeOver(t.Context())
+	if err := f.saveAs(&Part{Name: "p"}, 0, Snapshot{Revision: 6, Unproved: true}); err != ErrDeposed {
+		t.Errorf("a deposed writer without a proof gets %v", err)
+	}
+	f.check(f.saveAs(&Part{Name: "p"}, 0, Snapshot{Revision: 7, Unproved: true, Body: []byte("it stops")}))
+	f.wantSnapshot("it stops")
+	_, err = f.TakeOver(t.Context())
 	f.check(errors.Join(err, f.save(1, 1, "new owner")))
 	if err := f.save(0, 8, "former owner"); !errors.Is(err, tier.ErrTakenOver) {
 		t.Error(err)
 	}
 	if f.wantSnapshot("new owner"); len(f.objects.Keys(f.partsFolder())) != 2 {
+		t.Error(f.objects.Keys(""))
+	}
+}
+
+func TestSnapshotsGoOnWithoutLists(t *testing.T) {
+	f, p := newFixture(t), &Part{Name: "p"}
+	f.check(f.saveAs(p, 0, Snapshot{Revision: 9}))
+	f.objects.Before(buckettest.Fail(errRefused, buckettest.List))
+	for _, body := range []string{"a", "b", "c"} {
+		f.check(f.saveAs(p, 0, Snapshot{Body: []byte(body)}))
+	}
+	if err := f.save(0, 10, "its number is unknown"); !errors.Is(err, errRefused) {
+		t.Errorf("a new writer gets %v", err)
+	}
+	f.objects.Before(nil)
+	if f.wantSnapshot("c"); len(f.objects.Keys("")) != 2 {
 		t.Error(f.objects.Keys(""))
 	}
 }

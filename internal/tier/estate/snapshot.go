@@ -20,7 +20,14 @@ import (
 // MetadataPart is the part with the metadata. Each other part is a partition of one of the cluster's own topics.
 const MetadataPart = "metadata"
 
-const maxSnapshotBytes = 1 << 30
+const (
+	maxSnapshotBytes = 1 << 30
+	// mostNeedless bounds the keys that a writer holds while the store refuses deletions.
+	mostNeedless = 1000
+)
+
+// ErrDeposed means that the bucket has a snapshot from newer metadata than an unproved one.
+var ErrDeposed = errors.New("another broker has written a newer snapshot")
 
 // Snapshot is one state of a part. Its object has a line of JSON and the body, in gzip, which has a checksum and names the key.
 type Snapshot struct {
@@ -39,6 +46,8 @@ type Snapshot struct {
 	Partitions int    `json:"partitions,omitempty"`
 
 	Body []byte `json:"-"`
+	// Unproved means that the writer has not asked the controllers whether it still has the job, because they may have stopped.
+	Unproved bool `json:"-"`
 }
 
 // version orders the snapshots of a part: generation, number, revision and time. The number continues that in the bucket, because
@@ -74,22 +83,44 @@ func (c Cluster) versions(ctx context.Context, part string) (all []version, err 
 	return all, err
 }
 
-// Save adds a snapshot, and keeps only the one before it. `take` must prove with a linearizable read that the caller has this job. It runs
-// after the number is chosen, so no deposed writer gets above its successor.
-func (c Cluster) Save(ctx context.Context, o tier.Owner, part string, take func() (Snapshot, error)) error {
-	old, err := c.versions(ctx, part)
-	if err != nil {
-		return err
+// Part is what a writer knows of a part. It is good for as long as this writer has the job.
+type Part struct {
+	Name   string
+	newest []version // as of its last snapshot
+}
+
+// Save adds a snapshot, and returns keys of those that are older than the one before it. The caller deletes them. `take` must prove with a
+// linearizable read that the caller has this job, or set Unproved. It runs after the number is chosen, so no deposed writer gets above its
+// successor. Only the first snapshot of a Part needs a list.
+func (c Cluster) Save(ctx context.Context, o tier.Owner, p *Part, take func() (Snapshot, error)) (needless []string, _ error) {
+	old, unlisted := c.versions(ctx, p.Name)
+	if unlisted != nil {
+		if old = p.newest; old == nil {
+			return nil, unlisted
+		}
 	}
 	s, err := take()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	v := version{o.Generation, 1, s.Revision, s.Time}
 	if len(old) > 0 {
 		v[1] += old[0][1]
 	}
-	key := c.snapshotKey(part, v)
+	if s.Unproved && len(old) > 0 && old[0][0] == o.Generation && old[0][2] > s.Revision {
+		return nil, ErrDeposed
+	}
+	if err := c.write(ctx, o, c.snapshotKey(p.Name, v), s); err != nil {
+		return nil, err
+	}
+	p.newest = append([]version{v}, old[:min(len(old), 1)]...)
+	for i := 1; i < min(len(old), mostNeedless); i++ {
+		needless = append(needless, c.snapshotKey(p.Name, old[i]))
+	}
+	return needless, nil
+}
+
+func (c Cluster) write(ctx context.Context, o tier.Owner, key string, s Snapshot) error {
 	if len(s.Body) > maxSnapshotBytes/2 {
 		return fmt.Errorf("%s would have %d bytes, and the limit is %d", key, len(s.Body), maxSnapshotBytes/2)
 	}
@@ -104,14 +135,7 @@ func (c Cluster) Save(ctx context.Context, o tier.Owner, part string, take func(
 	if err := o.Check(ctx, c.Bucket, c.ID); err != nil {
 		return err
 	}
-	if err := c.Bucket.Put(ctx, key, bytes.NewReader(packed.Bytes()), int64(packed.Len())); err != nil || len(old) < 2 {
-		return err
-	}
-	var keys []string
-	for _, v := range old[1:] {
-		keys = append(keys, c.snapshotKey(part, v))
-	}
-	return c.Bucket.Delete(ctx, keys...)
+	return c.Bucket.Put(ctx, key, bytes.NewReader(packed.Bytes()), int64(packed.Len()))
 }
 
 // Load returns the newest whole snapshot of a part or nil, and the errors of the newer ones.

@@ -118,18 +118,9 @@ func (t *term) commit(ctx context.Context, v view, to int64, always bool) (moved
 		}
 		t.unsure = false
 	}
-	m := &tier.Manifest{}
-	// Only the pointer's start deletes uploaded records. The log can start after them because it has lost a segment.
-	start := v.at.Start
-	if !v.at.HasRecords() {
-		start = max(start, v.LogStart)
-	}
-	if v.at.Live() && start < v.at.End {
-		if m, err = t.folder.Manifest(ctx, t.o.Bucket, v.at.Stamp); err != nil {
-			return false, t.lost(v.at, err)
-		}
-	} else if v.at.Bytes > 0 || v.at.Off {
-		t.sweepSoon()
+	m, start, err := t.base(ctx, v)
+	if err != nil {
+		return false, err
 	}
 	dropped, err := t.expire(ctx, v, m, start)
 	if err != nil {
@@ -142,24 +133,58 @@ func (t *term) commit(ctx context.Context, v view, to int64, always bool) (moved
 	if !always && v.at.Live() && !v.at.Adopted && m.Start == v.at.Base && m.End == v.at.End {
 		return false, failed
 	}
-	if err := t.pack(ctx, m); err != nil {
-		return false, err
-	}
-	m.Stamp, m.Parent, m.Topic, m.Complete = t.stamp(), v.at.Stamp, t.p.Topic(), t.completeAt(v, m.End)
-	if err := tier.WriteJSON(ctx, t.o.Bucket, t.folder.Key(m.Stamp, tier.KindManifest), m); err != nil {
+	if err := t.write(ctx, v, m); err != nil {
 		return false, cmp.Or(t.DeleteRecords(ctx, t.p, t.epoch, m.Start), err) // retention holds in a full store too
 	}
 	if err := t.checkOwner(ctx); err != nil {
 		return false, err
 	}
-	if err := t.swap(ctx, v.at.Stamp, t.epoch, func(at tier.Pointer) tier.Pointer { return at.To(m) }); err != nil {
-		t.unsure = true
+	if err := t.publish(ctx); err != nil {
 		return false, err
 	}
 	if v.at.Live() {
 		t.discard(v.at.Stamp, dropped)
 	}
 	return true, failed
+}
+
+// base returns the manifest that the next one continues, and the offset below which that needs no records.
+func (t *term) base(ctx context.Context, v view) (m *tier.Manifest, start int64, err error) {
+	// Only the pointer's start deletes uploaded records. The log can start after them because it has lost a segment.
+	if start = v.at.Start; !v.at.HasRecords() {
+		start = max(start, v.LogStart)
+	}
+	if v.at.Live() && start < v.at.End {
+		m, err = t.folder.Manifest(ctx, t.o.Bucket, v.at.Stamp)
+		return m, start, t.lost(v.at, err)
+	}
+	if v.at.Bytes > 0 || v.at.Off {
+		t.sweepSoon()
+	}
+	return &tier.Manifest{}, start, nil
+}
+
+// write makes a manifest the draft.
+func (t *term) write(ctx context.Context, v view, m *tier.Manifest) error {
+	if err := t.pack(ctx, m); err != nil {
+		return err
+	}
+	m.Stamp, m.Parent, m.Topic, m.Complete = t.stamp(), v.at.Stamp, t.p.Topic(), t.completeAt(v, m.End)
+	err := tier.WriteJSON(ctx, t.o.Bucket, t.folder.Key(m.Stamp, tier.KindManifest), m)
+	if err == nil {
+		t.draft = m
+	}
+	return err
+}
+
+// publish moves the pointer to the draft. The caller has checked the owner since this was written.
+func (t *term) publish(ctx context.Context) error {
+	m := t.draft
+	err := t.swap(ctx, m.Parent, t.epoch, func(at tier.Pointer) tier.Pointer { return at.To(m) })
+	if t.unsure = err != nil; err == nil {
+		t.draft = nil
+	}
+	return err
 }
 
 // completeAt returns Summary.Complete for a manifest with this end.

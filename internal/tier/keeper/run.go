@@ -28,6 +28,7 @@ type runner struct {
 	topics   []*metadata.Topic // the tiered ones
 	changed  chan struct{}
 	stop     func()
+	stopped  bool
 	copies   queue
 	sweeps   queue
 	loggedAt time.Time
@@ -50,7 +51,7 @@ func (k *Keeper) Apply(image *metadata.Image) {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if slices.Equal(topics, k.topics) {
+	if slices.Equal(topics, k.topics) || k.stopped {
 		return
 	}
 	if k.topics = topics; k.stop == nil {
@@ -77,8 +78,11 @@ func (k *Keeper) poke() {
 	}
 }
 
-// Stop ends all work and waits for it. Apply must not be called any more.
+// Stop ends all work for good, and waits for it.
 func (k *Keeper) Stop() {
+	k.mu.Lock()
+	k.stopped = true
+	k.mu.Unlock()
 	if k.stop != nil {
 		k.stop()
 	}

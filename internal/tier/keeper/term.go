@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"blumfeld/broker/replica"
+	"blumfeld/controller/metadata"
 	"blumfeld/internal/tier"
 	"blumfeld/logstore"
 )
@@ -24,8 +25,9 @@ type term struct {
 	// Only Copy uses these.
 	uploadedAt time.Time
 	goal       goal
-	unsure     bool  // the outcome of the last commit is unknown
-	inherited  int64 // the records below this offset may have waited in earlier terms
+	unsure     bool           // the outcome of the last commit is unknown
+	draft      *tier.Manifest // the last one that this term has written, until the pointer has moved to it
+	inherited  int64          // the records below this offset may have waited in earlier terms
 
 	// Keeper.mu guards these.
 	complete time.Time // all records that were stable at this time are uploaded
@@ -46,10 +48,14 @@ type goal struct {
 
 // term returns nil if this broker does not lead the partition.
 func (k *Keeper) term(p *replica.Partition) *term {
-	s, cluster := p.State(), k.o.Controller.Image().ClusterID()
-	if s.Leader != k.o.NodeID {
-		return nil
+	if s := p.State(); s.Leader == k.o.NodeID {
+		return k.termIn(p, s)
 	}
+	return nil
+}
+
+func (k *Keeper) termIn(p *replica.Partition, s metadata.PartitionState) *term {
+	cluster := k.o.Controller.Image().ClusterID()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	t := k.terms[p]
@@ -83,7 +89,7 @@ var errOvertaken = errors.New("the partition has changed")
 func (t *term) look() (v view, err error) {
 	image, log := t.o.Set.Image(), t.p.Log()
 	topic, ok := image.TopicByID(t.p.TopicID())
-	if !ok || t.p.CheckLeader(t.epoch) != nil {
+	if !ok || !t.p.LedLast(t.epoch) {
 		return v, errOvertaken
 	}
 	// The pointer is read after the offsets, because it moves before the local start.

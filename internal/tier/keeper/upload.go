@@ -54,7 +54,7 @@ func (t *term) upload(ctx context.Context, v view, m *tier.Manifest) (int64, err
 	}); err != nil {
 		return 0, err
 	}
-	if t.p.CheckLeader(t.epoch) != nil { // a follower's log can change below its old last stable offset
+	if !t.p.LedLast(t.epoch) { // a follower's log can change below its old last stable offset
 		return 0, errOvertaken
 	}
 	if t.o.Throttle != nil {

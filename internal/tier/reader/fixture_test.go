@@ -95,6 +95,7 @@ func (s *site) upload(local int64) {
 	for more := true; more; s.must(err) {
 		more, err = s.keeper.Copy(s.t.Context(), s.p)
 	}
+	s.must(s.keeper.Sweep(s.t.Context(), s.p))
 	_, err = s.p.DeleteRecordsBefore(local)
 	s.must(err)
 }

@@ -1,0 +1,197 @@
+//go:build synctests
+
+package bubble
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/integration/wait"
+	"blumfeld/internal/bucket/buckettest"
+)
+
+// idleHeir returns a cluster that uploads nothing by itself any more. Each request to its store takes 30 ms.
+func idleHeir(c *nodes, size int) *heir {
+	h := newHeir(c, new(buckettest.Mem))
+	for _, n := range h.node {
+		n.set("blumfeld.tier.upload.ms=3600000")
+	}
+	h.begin(size)
+	tiered := kmsg.CreateTopicsRequestTopicConfig{Name: "remote.storage.enable", Value: new("true")}
+	h.CreateTopicWith(h.Admin, "kept", 3, -1, tiered)
+	h.CreateTopicWith(h.Admin, "sole", 3, 1, tiered)
+	h.commit("kept", 0)
+	h.register(0, "s", 1)
+	h.settle()
+	h.objects.Before(func(ctx context.Context, _ buckettest.Call) error { return takeTime(ctx, 30*time.Millisecond) })
+	return h
+}
+
+func takeTime(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
+// stopTogether returns how long the nodes have needed.
+func (h *heir) stopTogether(indexes ...int) time.Duration {
+	began := time.Now()
+	for _, i := range indexes {
+		h.node[i].cancel()
+	}
+	for _, i := range indexes {
+		<-h.node[i].ended
+		h.Check(h.node[i].err)
+	}
+	return time.Since(began)
+}
+
+func TestRecoverAfterCleanStopLosesNothing(t *testing.T) {
+	for _, groups := range [][][]int{{{0}}, {{0, 1, 2}}, {{0}, {1}, {2}}, {{2}, {1}, {0}}, {{1, 2}, {0}}} {
+		t.Run(fmt.Sprint(groups), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				size := 0
+				for _, group := range groups {
+					size += len(group)
+				}
+				old := idleHeir(newJoinable(t), size)
+				old.write("", "kept", 0, 0, 1, 2)
+				old.write("", "sole", 0, 1, 2)
+				old.commit("kept", 2)
+				schema := old.register(0, "s", 2)
+				old.CreateTopicWith(old.Admin, "plain", 1, -1)
+				for _, group := range groups {
+					old.stopTogether(group...)
+				}
+				for i := range size {
+					if strings.Contains(old.Log(i), "the bucket lacks") {
+						t.Errorf("node %d warns", i+1)
+					}
+				}
+
+				h := old.next()
+				h.recover("", true, "not tiered, so empty now: plain\n")
+				h.begin(1)
+				h.check()
+				h.wantOffset("kept", 2)
+				if got := h.register(0, "s", 2); got.ID != schema.ID {
+					t.Errorf("the schema has the id %d, want %d", got.ID, schema.ID)
+				}
+			})
+		})
+	}
+}
+
+// The partitions of "sole" get no other leader, and take records until their broker has left.
+func TestCleanStopUploadsWhatArrivesMeanwhile(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		old := idleHeir(newJoinable(t), 3)
+		old.write("", "sole", 0, 1, 2)
+		release := make(chan struct{})
+		old.objects.Before(func(ctx context.Context, _ buckettest.Call) error {
+			select {
+			case <-release:
+			case <-ctx.Done():
+			}
+			return ctx.Err()
+		})
+		for _, n := range old.node[:3] {
+			n.cancel()
+		}
+		old.write("", "sole", 0, 1, 2)
+		old.write("", "kept", 0, 1, 2)
+		old.commit("kept", 1)
+		close(release)
+		old.stopTogether(0, 1, 2)
+
+		h := old.next()
+		h.recover("", true)
+		h.begin(1)
+		h.check()
+		h.wantOffset("kept", 1)
+	})
+}
+
+func TestHangingStoreDelaysStopOnlyByTheBound(t *testing.T) {
+	for _, size := range []int{1, 3} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				h := idleHeir(newJoinable(t), size)
+				h.write("", "sole", 0, 1, 2)
+				h.objects.Before(buckettest.Hang)
+				if took := h.stopTogether(0); took < 5*time.Second || took > 6*time.Second {
+					t.Errorf("the stop takes %v", took)
+				}
+				h.wantText(h.Log(0), "the bucket lacks", "blumfeld.tier.stop.ms")
+				h.objects.Before(nil)
+				h.run(0)
+				h.check()
+			})
+		})
+	}
+}
+
+func TestDeletionsStopNeitherUploadsNorSnapshots(t *testing.T) {
+	for name, fault := range map[string]buckettest.Hook{"refused": buckettest.Fail(context.Canceled), "hanging": buckettest.Hang} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				old := firstHeir(t, 1)
+				old.tiered("deleted")
+				old.objects.Before(func(ctx context.Context, c buckettest.Call) error {
+					if c.Op == buckettest.Delete {
+						return fault(ctx, c)
+					}
+					return nil
+				})
+				old.remove("deleted")
+				for i := range 4 {
+					old.tiered(fmt.Sprint("other", i))
+					old.write("", "kept", 0)
+					old.commit("kept", int64(i+1))
+					old.settle()
+				}
+				old.die()
+
+				h := old.next()
+				h.recover("", true)
+				h.begin(1)
+				h.check()
+				h.wantOffset("kept", 4)
+			})
+		})
+	}
+}
+
+func TestHistoryDelaysNoOtherUpload(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		h := firstHeir(t, 1, "remote.log.manager.copier.thread.pool.size=2")
+		h.CreateTopicWith(h.Admin, "history", 8, 1, kmsg.CreateTopicsRequestTopicConfig{Name: "segment.ms", Value: new("1")})
+		for range 12 {
+			h.write("", "history", 0, 1, 2, 3, 4, 5, 6, 7)
+		}
+		history := h.folder("history")
+		h.objects.Before(func(ctx context.Context, c buckettest.Call) error {
+			if c.Op == buckettest.Put && strings.HasPrefix(c.Key, history) && strings.HasSuffix(c.Key, ".log") {
+				return takeTime(ctx, 2*time.Second)
+			}
+			return nil
+		})
+		h.AlterConfig(h.Admin, kmsg.ConfigResourceTypeTopic, "history", "remote.storage.enable", "true")
+		h.settle()
+		h.write("", "kept", 0)
+		wait.Pass(4 * time.Second)
+		uploaded := func(topic string, n int32) int64 { return h.image().Tier(h.topic(topic).ID, n).End }
+		if uploaded("kept", 0) != 3 || uploaded("history", 7) == 12 {
+			t.Errorf("%d new records are uploaded, and %d of the history", uploaded("kept", 0), uploaded("history", 7))
+		}
+		h.objects.Before(nil)
+		wait.Until(t, "the history is uploaded", func() bool { return uploaded("history", 7) == 12 })
+	})
+}
