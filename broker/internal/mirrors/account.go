@@ -106,8 +106,11 @@ func (s *survey) hidden(ctx context.Context, j *Job) mirror.Extras {
 	denied, err := s.denied(ctx, asked)
 	for _, name := range denied {
 		if pattern, ok := examples[name]; ok {
-			unknowns.add("hidden_topics", "", "Give it Describe on the cluster, or on all these topics. "+j.command("alter", "--exclude", "'*'")+" takes no further topics.",
-				"the login may not see all topics that match %q, so the source can have more", pattern)
+			if pattern == "*" { // everybody may see this one
+				pattern = ""
+			}
+			unknowns.add("hidden_topics", pattern, "Give it Describe on the cluster, or on all these topics. "+j.command("alter", "--exclude", "'*'")+" takes no further topics.",
+				"the login may not see all topics that the mirror chooses, so the source can have more")
 		} else {
 			unknowns.add("hidden_topic", name, "Give it Read and DescribeConfigs on the topic, or leave it out with --exclude.", "the source has this topic, but hides it from the login")
 		}

@@ -107,7 +107,10 @@ func (describer) May(op acl.Operation, r acl.Resource) bool {
 func TestStatusHidesNames(t *testing.T) {
 	s := mirror.Status{
 		Spec: mirror.Spec{Topics: mirror.Patterns{"secret"}}, Topics: []mirror.TopicStatus{{Name: "secret"}, {Name: "open"}}, Problems: notes{{Topic: "secret"}},
-		Extras: mirror.Extras{Groups: []mirror.Group{{Name: "secret"}, {Name: "g", Offsets: []mirror.GroupOffset{{Topic: "secret"}}}}},
+		Extras: mirror.Extras{
+			Groups:  []mirror.Group{{Name: "secret"}, {Name: "g", Offsets: []mirror.GroupOffset{{Topic: "secret"}}}},
+			LeftOut: []mirror.LeftOut{{Topics: []string{"secret"}, Groups: []string{"secret"}}}, Unknowns: notes{{Topic: "secret"}},
+		},
 	}
 	if got := string(encode(visible(s, describer{}))); strings.Contains(got, "secret") || !strings.Contains(got, "open") {
 		t.Error(got)

@@ -141,6 +141,33 @@ func TestMirrorRefusesASourceWithoutWhatItNeeds(t *testing.T) {
 	})
 }
 
+func TestMirrorOfOldReleases(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startMirrorPair(t, 1, 1)
+		p.topic("a", 1, 5)
+		p.commitAt(p.src, "app", "a", 3)
+		p.faults.pose(kversion.V2_0_0())
+		p.wantBadPlan(mirror.Spec{}, "source", "too old")
+		p.faults.pose(kversion.V2_4_0())
+		p.shell("mirror create old --from SOURCE --dry-run", 0, "older than Kafka 2.5")
+		p.faults.pose(kversion.V2_6_0())
+		if plan := p.create(mirror.Spec{}); noteOf(plan.Warnings, "old_source") != nil {
+			t.Errorf("%+v", plan.Warnings)
+		}
+		p.awaitOffset("app", "a", 3)
+		for _, err := range []*kerr.Error{nil, kerr.CoordinatorLoadInProgress, kerr.GroupAuthorizationFailed} {
+			p.faults.answer(groupsAnswer(err))
+			wait.Pass(3 * twoPolls)
+			p.wantGroupsHere("app")
+		}
+		p.faults.answer(nil)
+		p.deleteGroup(p.src, "app")
+		wait.Pass(twoPolls)
+		p.wantGroupsHere()
+		p.shell("mirror promote old", 0)
+	})
+}
+
 func TestMirrorStatusFailsWithItsSource(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := startMirrorPair(t, 1, 1)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"blumfeld/broker"
 	"blumfeld/broker/api"
@@ -19,6 +20,7 @@ import (
 type sourceFaults struct {
 	mu      sync.Mutex
 	lacking []kmsg.Key
+	release *kversion.Versions
 	spoil   func(kmsg.Response)
 }
 
@@ -27,6 +29,13 @@ func (f *sourceFaults) lack(keys ...kmsg.Key) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.lacking = keys
+}
+
+// pose offers only the versions of an older Kafka. Call it before the mirror connects.
+func (f *sourceFaults) pose(release *kversion.Versions) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.release = release
 }
 
 // answer lets a function change each response from now on. nil ends that.
@@ -41,7 +50,7 @@ func (f *sourceFaults) install(c *broker.Config) {
 		for i, a := range all {
 			all[i].Handle = func(ctx context.Context, d *api.Deps, r *api.Request) api.Reply {
 				f.mu.Lock()
-				lacking, spoil := f.lacking, f.spoil
+				lacking, release, spoil := f.lacking, f.release, f.spoil
 				f.mu.Unlock()
 				switch {
 				case r.ClientID != "blumfeld-mirror":
@@ -51,7 +60,7 @@ func (f *sourceFaults) install(c *broker.Config) {
 				}
 				return changed(a.Handle(ctx, d, r), func(out kmsg.Response) {
 					if v, ok := out.(*kmsg.ApiVersionsResponse); ok {
-						v.ApiKeys = slices.DeleteFunc(slices.Clone(v.ApiKeys), func(k kmsg.ApiVersionsResponseApiKey) bool { return slices.Contains(lacking, kmsg.Key(k.ApiKey)) })
+						v.ApiKeys = offered(v.ApiKeys, lacking, release)
 					} else if spoil != nil {
 						spoil(out)
 					}
@@ -60,6 +69,18 @@ func (f *sourceFaults) install(c *broker.Config) {
 		}
 		return all
 	}
+}
+
+func offered(all []kmsg.ApiVersionsResponseApiKey, lacking []kmsg.Key, release *kversion.Versions) (left []kmsg.ApiVersionsResponseApiKey) {
+	for _, a := range all {
+		if release != nil {
+			a.MaxVersion, _ = release.LookupMaxKeyVersion(a.ApiKey)
+		}
+		if a.MaxVersion >= 0 && !slices.Contains(lacking, kmsg.Key(a.ApiKey)) {
+			left = append(left, a)
+		}
+	}
+	return left
 }
 
 func changed(r api.Reply, change func(kmsg.Response)) api.Reply {
@@ -82,6 +103,7 @@ func groupsAnswer(err *kerr.Error) func(kmsg.Response) {
 		case *kmsg.ListGroupsResponse:
 			out.Groups = nil
 		case *kmsg.OffsetFetchResponse:
+			out.Topics, out.ErrorCode = nil, code
 			for i := range out.Groups {
 				out.Groups[i].Topics, out.Groups[i].ErrorCode = nil, code
 			}

@@ -1,6 +1,8 @@
 package groups
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
@@ -8,7 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/internal/mirrors"
+	"blumfeld/controller/metadata"
 	"blumfeld/internal/mirror"
+	"blumfeld/internal/private"
 )
 
 func TestOffsetsStayWithinTheCopy(t *testing.T) {
@@ -29,6 +33,25 @@ func TestChoiceOfGroups(t *testing.T) {
 		if chosen(spec, name) != want {
 			t.Errorf("%s is chosen: %v", name, !want)
 		}
+	}
+}
+
+// A coordinator of format 5 can know only the field `write`, and commits all that is in it.
+func TestOlderCoordinatorGetsOnlyCommits(t *testing.T) {
+	c := &Coordinators{
+		NodeID: 1, PartitionOf: func(string, int) int32 { return 0 },
+		Topic: func(context.Context) (*metadata.Topic, error) {
+			return &metadata.Topic{Partitions: []metadata.PartitionState{{Leader: 2}}}, nil
+		},
+		Call: func(_ context.Context, _ int32, call private.Call) ([]byte, error) {
+			var known struct{ Write json.RawMessage }
+			err := json.Unmarshal(call.Data, &known)
+			return known.Write, err
+		},
+	}
+	done, err := c.write(t.Context(), []entry{{Topic: "deleted", Delete: true}, {Topic: "committed"}, {Topic: "shared", Share: true}}, false)
+	if err != nil || len(done) != 1 || done[0].Topic != "committed" {
+		t.Errorf("it has taken %+v, %v", done, err)
 	}
 }
 
