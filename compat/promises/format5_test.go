@@ -49,16 +49,21 @@ func startArchive(n *nodes) *archive {
 	return a
 }
 
-// grow adds a record to both topics. It returns when the mirror has copied its record, and only the bucket has the earlier ones of the other topic.
+// grow adds a record to both topics. It returns when the mirror has copied its record, and the bucket has the earlier ones of the other topic.
+// These must also have left the disk, except during an update: then a leader can wait for the old nodes.
 func (a *archive) grow() {
 	a.t.Helper()
 	a.append(a.nodes, tieredTopic)
 	a.append(a.source, copiedTopic)
 	a.rounds++
+	field := "local_start_offset"
+	if slices.ContainsFunc(a.Options, func(o process.Options) bool { return o.Binary != a.Options[0].Binary }) {
+		field = "remote_end_offset"
+	}
 	wait.For(a.t, func() error {
 		out, err := a.command(limited(a.t), commits["released"].binary, 0, "", "topic describe "+tieredTopic)
-		if start, _ := strconv.Atoi(matches(`"(local_start_offset)":(\d+)`, out)["local_start_offset"]); err == nil && start < a.rounds-1 {
-			err = fmt.Errorf("the disk still has old records: %s", out)
+		if offset, _ := strconv.Atoi(matches(`"(\w+)":(\d+)`, out)[field]); err == nil && offset < a.rounds-1 {
+			err = fmt.Errorf("%s is below %d: %s", field, a.rounds-1, out)
 		}
 		return err
 	})
