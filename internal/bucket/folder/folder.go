@@ -14,6 +14,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"blumfeld/internal/atomicfile"
@@ -27,7 +28,7 @@ const (
 	folderMode, fileMode = 0o770, 0o660
 
 	deadline = 2 * time.Minute
-	maxCalls = 64 // each call on a hanging mount keeps a thread
+	maxCalls = bucket.MaxInFlight // a call on a hanging mount keeps its thread after the pool has given it up
 )
 
 // Store implements bucket.Store.
@@ -52,6 +53,9 @@ func call[T any](ctx context.Context, s *Store, key string, do func(*os.Root) (T
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("file://%s/%s: %w", s.root, key, err)
+		}
+		if errors.Is(err, syscall.ESTALE) { // of NFS; the next call opens the root again
+			err = &bucket.Transient{Err: err}
 		}
 	}()
 	if ctx.Err() != nil {

@@ -112,7 +112,7 @@ func TestHangingMount(t *testing.T) {
 				t.Errorf("got %v", err)
 			}
 		}
-		if n := hanging.Load(); n != maxCalls {
+		if n := int(hanging.Load()); n != maxCalls {
 			t.Errorf("%d calls hang", n)
 		}
 		close(back)
