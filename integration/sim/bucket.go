@@ -5,24 +5,55 @@ import (
 	"errors"
 	"time"
 
+	"blumfeld/internal/bucket"
 	"blumfeld/internal/bucket/buckettest"
 )
 
 // outage is a fault of the object store.
 type outage struct {
-	kind  Fault
-	until time.Duration
+	kind     Fault
+	until    time.Duration
+	requests bucket.Kind // of StoreRefuses and StoreStalls
 }
 
-var errStore = errors.New("the store fails")
+var (
+	errStore     = errors.New("the store fails")
+	errThrottled = errors.New("the store asks for fewer requests")
+)
+
+// refusal is the error of StoreRefuses.
+type refusal struct{ requests bucket.Kind }
+
+func (r refusal) Error() string { return "the store refuses " + nameOf(r.requests) }
+
+func nameOf(k bucket.Kind) string {
+	return [...]string{bucket.KindGet: "reads", bucket.KindPut: "writes", bucket.KindList: "lists", bucket.KindDelete: "deletes"}[k]
+}
+
+func kindOf(call buckettest.Call) bucket.Kind {
+	switch call.Op {
+	case buckettest.Put:
+		return bucket.KindPut
+	case buckettest.List, buckettest.Folders:
+		return bucket.KindList
+	case buckettest.Delete:
+		return bucket.KindDelete
+	}
+	return bucket.KindGet
+}
 
 // disturbStore begins an outage for one node or for all.
 func (c *cluster) disturbStore(kind Fault, n *node, duration time.Duration) {
 	all := c.rng.IntN(2) == 0
 	c.note("broker %d: %s for %v, for all brokers: %t", n.id, kind, duration, all)
+	o := outage{kind: kind, until: min(c.now+duration, c.faultsUntil)}
+	if kind == StoreRefuses || kind == StoreStalls {
+		o.requests = bucket.Kind(c.rng.IntN(int(bucket.KindDelete) + 1))
+		c.note("this concerns the %s", nameOf(o.requests))
+	}
 	for _, other := range c.nodes {
 		if all || other == n {
-			other.outage = outage{kind, min(c.now+duration, c.faultsUntil)}
+			other.outage = o
 		}
 	}
 }
@@ -38,6 +69,12 @@ func (p *process) connectBucket() *buckettest.Mem {
 		if c.running.ended || p.suffers(StoreDown) || p.suffers(StoreFull) && call.Op == buckettest.Put {
 			return errStore
 		}
+		if call.Op == c.running.avoids {
+			c.fail("on broker %d, uploads and deletions wait for each other: %s of %s", p.node.id, call.Op, call.Key)
+		}
+		if err := p.admit(kindOf(call)); err != nil {
+			return err
+		}
 		err := p.travel()
 		if err != nil && call.Land != nil && c.rng.IntN(3) > 0 {
 			c.landLater(call)
@@ -49,6 +86,22 @@ func (p *process) connectBucket() *buckettest.Mem {
 		return p.travel()
 	})
 	return view
+}
+
+// admit applies the faults that depend on the kind or the rate of requests.
+func (p *process) admit(requests bucket.Kind) error {
+	switch c, hit := p.c, p.node.outage.requests == requests; {
+	case hit && p.suffers(StoreRefuses):
+		return refusal{requests}
+	case hit && p.suffers(StoreStalls):
+		return c.running.wait(func(wake func()) { p.after(min(3*time.Second, p.node.outage.until-c.now), wake) })
+	case p.suffers(StoreThrottles):
+		if c.now < c.tiering.throttledUntil {
+			return errThrottled
+		}
+		c.tiering.throttledUntil = max(c.tiering.throttledUntil, c.now-time.Second) + 100*ms // it saves up for a second
+	}
+	return nil
 }
 
 // travel takes a call to the store, or its answer back. Downloads have a context of their own, so it cannot use taskOf.

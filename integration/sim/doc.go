@@ -43,14 +43,17 @@
 //
 // # Tiered storage
 //
-// With [Options.Tiered] the brokers also run the real keeper, reader and janitor, on a bucket that is down, slow or full, and whose failed
-// writes arrive late. The user switches the tier off and on, elects unclean leaders, restores metadata, returns all machines to a snapshot, and
+// With [Options.Tiered] the brokers also run the real keeper, reader and janitor, on a bucket that is down, slow or full, throttles,
+// refuses or stalls one kind of request, and whose failed writes arrive late.
+// The user switches the tier off and on, elects unclean leaders, restores metadata, returns all machines to a snapshot, and
 // recovers from the loss of all disks. Such a run goes on after a loss of records, see [timeline]. Its further checks are:
 //
 //   - Each committed record that is neither deleted nor expired can be fetched, with its bytes and the outcome of its transaction.
 //   - Only committed records are uploaded, and replicas know their producers, except after a power failure.
 //   - What a pointer has covered stays at its offset, and a recovery would find it at any time.
 //   - The pointer's manifest is complete, and no key gets two contents.
+//   - No upload waits for a deletion, or for a list once its leader has seen the bucket. No deletion of garbage waits for a write.
+//   - After the last uploads of a broker that stops, a recovery would find its stable records.
 //   - When the faults end, all stable records are uploaded, and no other object is left.
 //
 // No backup from before a deletion of the topic or a switch-off is restored, and the old cluster is dead at a take-over.

@@ -33,16 +33,19 @@ const (
 
 // The kinds of faults that only tiered runs have.
 const (
-	StoreDown  Fault = "store-down"
-	StoreSlow  Fault = "store-slow"
-	StoreFull  Fault = "store-full"
-	StoreFlaky Fault = "store-flaky" // calls fail, and writes take effect at once, much later, or never
-	OtherStore Fault = "other-store" // a broker runs with an empty store or a copy
-	SwitchOff  Fault = "switch-off"  // the user switches the tier off, with deletion, and on again
-	Unclean    Fault = "unclean"     // the user elects a replica that lacks records
-	Restore    Fault = "restore"     // the metadata is replaced by a backup, with or without a take-over
-	RollBack   Fault = "roll-back"   // the metadata and all disks return to a snapshot
-	AllDisks   Fault = "all-disks"   // only the bucket is left, and a new cluster takes it over
+	StoreDown      Fault = "store-down"
+	StoreSlow      Fault = "store-slow"
+	StoreFull      Fault = "store-full"
+	StoreFlaky     Fault = "store-flaky"     // calls fail, and writes take effect at once, much later, or never
+	StoreRefuses   Fault = "store-refuses"   // one kind of request: deletes, lists, writes or reads
+	StoreStalls    Fault = "store-stalls"    // one kind of request takes seconds
+	StoreThrottles Fault = "store-throttles" // it serves ten requests in a second, and refuses the others
+	OtherStore     Fault = "other-store"     // a broker runs with an empty store or a copy
+	SwitchOff      Fault = "switch-off"      // the user switches the tier off, with deletion, and on again
+	Unclean        Fault = "unclean"         // the user elects a replica that lacks records
+	Restore        Fault = "restore"         // the metadata is replaced by a backup, with or without a take-over
+	RollBack       Fault = "roll-back"       // the metadata and all disks return to a snapshot
+	AllDisks       Fault = "all-disks"       // only the bucket is left, and a new cluster takes it over
 )
 
 // Faults returns the kinds that each run has.
@@ -57,7 +60,8 @@ func (o Options) faults() []Fault {
 	if !o.Tiered {
 		return Faults()
 	}
-	return append(Faults(), StoreDown, StoreSlow, StoreFull, StoreFlaky, StoreFlaky, OtherStore, SwitchOff, Unclean, Unclean, Restore, RollBack, AllDisks)
+	return append(Faults(), StoreDown, StoreSlow, StoreFull, StoreFlaky, StoreFlaky, StoreRefuses, StoreRefuses, StoreStalls, StoreThrottles,
+		OtherStore, SwitchOff, Unclean, Unclean, Restore, RollBack, AllDisks)
 }
 
 // disturb causes one fault after the other until the time `faultsUntil`.
@@ -122,7 +126,7 @@ func (c *cluster) cause(kind Fault, n *node) {
 	case Stop:
 		if p.mayStop == nil && (!c.anyLossy() || c.safeWithout(n)) {
 			c.note("broker %d: controlled shutdown", n.id)
-			p.mayStop = p.heart.Leave()
+			p.mayStop, p.lingers = p.heart.Leave(), c.tiering != nil && c.rng.IntN(2) == 0
 			p.after(5*time.Second, p.stop) // the same time limit as in the package cluster
 		}
 	case Hang:
@@ -154,7 +158,7 @@ func (c *cluster) cause(kind Fault, n *node) {
 		c.reassign(p)
 	case Delete:
 		c.deleteTopic(p)
-	case StoreDown, StoreSlow, StoreFull, StoreFlaky:
+	case StoreDown, StoreSlow, StoreFull, StoreFlaky, StoreRefuses, StoreStalls, StoreThrottles:
 		c.disturbStore(kind, n, 3*duration)
 	case OtherStore:
 		c.misplace(n, 3*duration)

@@ -95,7 +95,9 @@ func (p heartbeatLink) Send(ctx context.Context, next func() liveness.Heartbeat)
 func (p heartbeatLink) Pause(ctx context.Context, d time.Duration, _ <-chan struct{}) {
 	select {
 	case <-p.mayStop:
-		p.after(0, p.stop)
+		if !p.lingers {
+			p.after(0, p.stop)
+		}
 	default:
 	}
 	sleep(ctx, max(d, 50*ms)) // shorter pauses would only cost steps

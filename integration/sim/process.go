@@ -71,6 +71,7 @@ type process struct {
 	opened  int64    // metadata revision of `open`
 
 	heart   *member.Heartbeats // nil until the broker is registered
+	lingers bool               // it does not stop before its time limit, as if its last uploads took so long
 	mayStop <-chan struct{}    // nil until a controlled shutdown begins
 
 	epoch    int64 // broker epoch; 0 until the broker is registered

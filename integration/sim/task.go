@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 	"slices"
 	"time"
+
+	"blumfeld/internal/bucket/buckettest"
 )
 
 // A task runs code of the broker that has to wait: for an answer of the metadata store, for newer metadata, or for time to pass.
@@ -20,7 +22,8 @@ type task struct {
 	deadline time.Duration // 0: none
 	waits    int           // number of waits; a wake-up for an earlier wait has no effect
 	ended    bool
-	forces   bool // see cluster.forced
+	avoids   buckettest.Op // it must not depend on these requests to the store
+	forces   bool          // see cluster.forced
 }
 
 type taskKey struct{}

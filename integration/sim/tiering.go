@@ -34,6 +34,8 @@ type tiering struct {
 	on        bool // what the user wants
 	ending    ending
 
+	throttledUntil time.Duration
+
 	// The following values differ from seed to seed.
 	policy                   keeper.Policy
 	objectBytes, pageEntries int
@@ -110,7 +112,7 @@ func (p *process) keepTier(logger *slog.Logger) {
 			h.unsynced = max(h.unsynced, h.newest.End)
 		}
 	}
-	busy := make(map[string]bool)
+	busy, copiers := make(map[string]bool), make(map[string]*copier)
 	job := func(name string, do func(context.Context) error) {
 		if busy[name] || !p.ready {
 			return
@@ -130,13 +132,14 @@ func (p *process) keepTier(logger *slog.Logger) {
 	p.every(t.interval/2, func() { job("prove its store", p.prover.Step) })
 	p.every(t.interval, func() {
 		for _, h := range p.hosted() {
-			if s := h.State(); s.Leader == p.node.id {
-				job(fmt.Sprintf("copy %x-%d in epoch %d", h.topic[:4], h.partition, s.LeaderEpoch), func(ctx context.Context) (err error) {
-					for more := true; more && h.State().LeaderEpoch == s.LeaderEpoch; {
-						more, err = k.Copy(ctx, h.Partition)
-					}
-					return err
-				})
+			name := fmt.Sprintf("copy %x-%d in epoch %d", h.topic[:4], h.partition, h.State().LeaderEpoch)
+			if copiers[name] == nil {
+				copiers[name] = &copier{p: p, keeper: k, partition: h.Partition, place: h.place, epoch: h.State().LeaderEpoch}
+			}
+			if copiers[name].partition = h.Partition; p.mayStop != nil {
+				job(name, copiers[name].flush)
+			} else if h.State().Leader == p.node.id {
+				job(name, copiers[name].copy)
 			}
 		}
 	})
@@ -144,7 +147,10 @@ func (p *process) keepTier(logger *slog.Logger) {
 		for _, h := range p.hosted() {
 			job("trim "+c.name(h.place), func(ctx context.Context) error { return k.Trim(ctx, h.Partition) })
 			if s := h.State(); s.Leader == p.node.id {
-				job(fmt.Sprintf("sweep %x-%d in epoch %d", h.topic[:4], h.partition, s.LeaderEpoch), func(ctx context.Context) error { return k.Sweep(ctx, h.Partition) })
+				job(fmt.Sprintf("sweep %x-%d in epoch %d", h.topic[:4], h.partition, s.LeaderEpoch), func(ctx context.Context) error {
+					taskOf(ctx).avoids = buckettest.Put
+					return k.Sweep(ctx, h.Partition)
+				})
 			}
 		}
 	})

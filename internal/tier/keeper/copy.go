@@ -76,7 +76,7 @@ func (t *term) step(ctx context.Context) (more bool, err error) {
 }
 
 // renew moves the pointer above an object that Sweep has found, so that the next sweep may delete it.
-func (t *term) renew(ctx context.Context, v view) error {
+func (t *term) renew(ctx context.Context, v view) (err error) {
 	t.mu.Lock()
 	above := t.outdated
 	t.mu.Unlock()
@@ -84,14 +84,14 @@ func (t *term) renew(ctx context.Context, v view) error {
 		return nil
 	}
 	if above.Compare(v.at.Stamp) >= 0 {
-		if err := t.adopt(ctx, v); err != nil {
-			return err
-		}
-		if err := t.exceed(ctx, v, above, nil); err != nil {
-			return err
-		}
-		if _, err := t.commit(ctx, v, 0, true); err != nil {
-			return err
+		// adopt needs a list. If it fails, the next sweep asks again, so that the uploads do not keep failing.
+		if err = t.adopt(ctx, v); err == nil {
+			if err := t.exceed(ctx, v, above, nil); err != nil {
+				return err
+			}
+			if _, err := t.commit(ctx, v, 0, true); err != nil {
+				return err
+			}
 		}
 	}
 	t.sweepSoon()
@@ -100,7 +100,7 @@ func (t *term) renew(ctx context.Context, v view) error {
 	if t.outdated == above {
 		t.outdated = tier.Stamp{}
 	}
-	return nil
+	return err
 }
 
 // fills reports whether the pending bytes fill another object. So a busy partition is uploaded evenly, and from the page cache.

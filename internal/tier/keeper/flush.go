@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"blumfeld/broker/replica"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/sorts"
@@ -47,26 +48,33 @@ func (k *Keeper) Flush(ctx context.Context) error {
 // withTails returns the terms with records to upload, the smallest first: the time may not be enough for all.
 func (k *Keeper) withTails(image *metadata.Image) (terms []*term) {
 	for topic := range image.Topics() {
-		if policy := k.o.Policy(image, topic); !image.Tiered(topic) || !policy.uploads() || policy.holdsBack() {
-			continue
-		}
-		for n := range topic.Partitions {
-			p, err := k.o.Set.GetByID(topic.ID, topic.Name, int32(n))
-			if err != nil {
-				continue
-			}
-			if s, at := p.State(), p.Log().Offsets(); s.LastLeader() == k.o.NodeID && max(p.Tier().Next(), at.LogStart) < at.LastStable {
-				terms = append(terms, k.termIn(p, s))
+		for n := 0; image.Tiered(topic) && n < len(topic.Partitions); n++ {
+			if p, err := k.o.Set.GetByID(topic.ID, topic.Name, int32(n)); err == nil {
+				terms = append(terms, k.withTail(p))
 			}
 		}
 	}
+	terms = slices.DeleteFunc(terms, func(t *term) bool { return t == nil })
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	sorts.By(terms, func(a, b *term) int { return cmp.Compare(a.pending, b.pending) })
 	return terms
 }
 
-// leadersChanged reports whether this broker has the last word on a tiered partition in a later leader epoch than an image has.
+// withTail returns nil unless this broker has records of the partition to upload.
+func (k *Keeper) withTail(p *replica.Partition) *term {
+	image, s, at := k.o.Set.Image(), p.State(), p.Log().Offsets()
+	topic, ok := image.TopicByID(p.TopicID())
+	if !ok || s.LastLeader() != k.o.NodeID || max(p.Tier().Next(), at.LogStart) >= at.LastStable {
+		return nil
+	}
+	if policy := k.o.Policy(image, topic); !policy.uploads() || policy.holdsBack() {
+		return nil
+	}
+	return k.termIn(p, s)
+}
+
+// leadersChanged reports whether a tiered partition that this broker has led last has a new leader epoch, which ends an upload.
 func (k *Keeper) leadersChanged(since *metadata.Image) bool {
 	image := k.o.Controller.Image()
 	for old := range since.Topics() {
@@ -93,6 +101,14 @@ func (k *Keeper) each(terms []*term, do func(*term) error) error {
 		})
 	}
 	return copiers.Wait()
+}
+
+// FlushOne is Flush for one partition, without the move of its pointer. It is for the simulation, and must not overlap Copy.
+func (k *Keeper) FlushOne(ctx context.Context, p *replica.Partition) error {
+	if t := k.withTail(p); t != nil {
+		return t.flush(ctx)
+	}
+	return nil
 }
 
 // flush writes drafts until one has all stable records.
