@@ -63,6 +63,14 @@ func (s *Site) AddDisk(dir string) error {
 	return err
 }
 
+// MountReadOnly shows a folder at an empty one too, where it refuses each change.
+func (s *Site) MountReadOnly(dir, at string) error {
+	if err := unix.Mount(dir, at, "", unix.MS_BIND, ""); err != nil {
+		return err
+	}
+	return unix.Mount("", at, "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY, "")
+}
+
 // Freeze blocks all writes to a disk of AddDisk. Not even SIGKILL ends a blocked writer, so the calling process must not write there.
 func (s *Site) Freeze(dir string) (thaw func() error, err error) {
 	if !slices.Contains(s.disks, dir) {

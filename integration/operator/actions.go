@@ -132,6 +132,9 @@ func actions() []action {
 
 		{usage: "store-fails", weight: 4, tiered: true, lasts: 3 * time.Second, do: func(w *world, _ string, _ []*node) error { return w.setStore(false) },
 			pick: func(p *plan) bool { return !p.storeDown && set(&p.storeDown, true) }},
+		// The store serves reads and lists, and refuses writes and deletions.
+		{usage: "store-refuses", weight: 2, tiered: true, lasts: 3 * time.Second, do: func(w *world, _ string, _ []*node) error { return w.refuseChanges() },
+			pick: func(p *plan) bool { return !p.storeDown && set(&p.storeDown, true) }},
 		{usage: "store-returns", weight: 10, tiered: true, do: func(w *world, _ string, _ []*node) error { return w.setStore(true) },
 			pick: func(p *plan) bool { return p.storeDown && set(&p.storeDown, false) }},
 		// The node restarts with another store.
@@ -145,6 +148,9 @@ func actions() []action {
 		// Another machine with this id comes back from the bucket, and runs until the next check.
 		{usage: "bucket-drill NODE", weight: 2, tiered: true, do: each((*world).drillFromBucket),
 			pick: func(p *plan) bool { return !p.storeDown && p.one(p.members) }},
+		// All nodes stop cleanly, at the same time, and start again.
+		{usage: "stop-uploaded", weight: 2, tiered: true, do: func(w *world, _ string, _ []*node) error { return w.stopUploaded() },
+			pick: func(p *plan) bool { return len(p.down)+len(p.faulty)+len(p.old)+p.harmed == 0 && !p.storeDown && !p.due }},
 		// All nodes lose their disks, and this one takes the bucket over.
 		{usage: "lose-all NODE", weight: 2, tiered: true, do: each((*world).loseAll),
 			pick: func(p *plan) bool { return p.one(p.controllers()) && set(&p.due, true) }},

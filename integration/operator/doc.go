@@ -7,7 +7,7 @@
 //   - (c) If the status is well, every partition takes a write and serves its records.
 //   - (d) If it is not well, following its advice makes it well.
 //   - (e) The records of a tiered topic move to the bucket, where no loss of disks and no election excuses them. A drill serves them too.
-//     In the end the bucket has no orphan.
+//     After a clean stop of a cluster that is well, the bucket has them all. In the end it has no orphan.
 //   - (f) A mirror reaches the records of its source at the same offsets, and the offset of its group. It stops only after a loss or a deletion.
 //     It has each record that a new policy or retention lets the source keep.
 //     What the copy has served stays, or is kept and named after the operator has asked for a new copy.

@@ -24,6 +24,7 @@ type Site interface {
 	Block(from, to int, port uint16) error
 	Unblock(from, to int, port uint16) error
 	AddDisk(dir string) error
+	MountReadOnly(dir, at string) error
 	Freeze(dir string) (thaw func() error, err error)
 }
 

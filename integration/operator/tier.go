@@ -54,7 +54,58 @@ func (w *world) setStore(works bool) error {
 		to = filepath.Join(w.Dir, bucketFolder)
 		w.must(os.MkdirAll(to, 0o700))
 	}
+	return w.linkStore(to)
+}
+
+func (w *world) linkStore(to string) error {
 	return errors.Join(os.Symlink(to, w.mount()+".new"), os.Rename(w.mount()+".new", w.mount()))
+}
+
+// refuseChanges makes the store read-only. A folder cannot refuse only deletions, because each write renames a file.
+func (w *world) refuseChanges() error {
+	view := filepath.Join(w.Dir, "read-only")
+	if os.Mkdir(view, 0o700) == nil {
+		w.must(w.site.MountReadOnly(filepath.Join(w.Dir, bucketFolder), view))
+	}
+	w.storeDown = true
+	return w.linkStore(view)
+}
+
+// stopUploaded stops the whole cluster, and wants the records from before the signal in the bucket.
+func (w *world) stopUploaded() error {
+	members := w.members()
+	unfit := func(n *node) bool { return !n.ready() || n.binary != w.Binary || n.ownStore != "" }
+	if !w.tiering || w.storeDown || w.wentBack || slices.ContainsFunc(members, unfit) || !w.status().Well {
+		return errors.New("the cluster is not well, or does not tier")
+	}
+	// The records of transactions are acknowledged before they are stable.
+	owed := w.load.selected(func(r write) bool { return w.tiers(r.to.Topic) && r.to.Topic != transacted && r.step >= w.load.step-1 })
+	const warning = "the bucket lacks some of its latest data"
+	warnings := func() (count int) {
+		for _, n := range members {
+			count += strings.Count(n.output(), warning)
+		}
+		return count
+	}
+	before := warnings()
+	w.stopAll(members...)
+	disks, remote := w.holdings(members...), w.withUploads(holdings{})
+	for _, l := range w.remoteLogs() { // the last manifest need not be committed, so the ledger is not told
+		for _, path := range l.objects("*.log") {
+			data, _ := os.ReadFile(path)
+			for _, number := range numbersIn(data) {
+				remote[number] = append(remote[number], path)
+			}
+		}
+	}
+	for _, number := range owed {
+		// A busy machine can need longer than the bound.
+		if len(remote[number]) == 0 && len(livePartitions(disks[number])) > 0 && warnings() == before {
+			w.fail(fmt.Errorf("law (e): after a clean stop without a warning, %s is only in %v", value(number), disks[number]))
+			break
+		}
+	}
+	return w.start(members...)
 }
 
 // repairStore reports whether the store was broken.
@@ -189,6 +240,11 @@ func (w *world) readDrill(c *node) {
 	}))
 }
 
+// livePartitions leaves out the folders that a node only keeps.
+func livePartitions(folders []string) []string {
+	return filter(folders, regexp.MustCompile(`^node\d/data/[a-z]+-\d$`).MatchString)
+}
+
 // settle decides law (e) after the last check. Then it checks again, when only the bucket has the records so far.
 func (w *world) settle() {
 	w.logf("== the tier settles")
@@ -197,7 +253,7 @@ func (w *world) settle() {
 	w.must(w.retry(mendTime, func() error {
 		disks, remote := w.holdings(w.members()...), w.withUploads(holdings{})
 		for _, number := range w.load.selected(func(r write) bool { return w.tiers(r.to.Topic) }) {
-			live := filter(disks[number], regexp.MustCompile(`^node\d/data/[a-z]+-\d$`).MatchString)
+			live := livePartitions(disks[number])
 			if _, ok := r.served[number]; ok && (len(remote[number]) == 0 || len(live) > 0) {
 				return fmt.Errorf("law (e): %s does not move to the bucket; it is in %v", value(number), append(live, remote[number]...))
 			}
