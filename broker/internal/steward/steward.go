@@ -95,6 +95,9 @@ func (s *Steward) Apply(image *metadata.Image) {
 		if image.Tiered(t) || slices.Contains(ownTopics(), t.Name) {
 			urgent = append(append(urgent, t.ModRevision, t.ConfigRevision), t.Histories()...)
 		}
+		if len(t.Partitions) > 0 && t.Partitions[0].Copy != nil && !t.Mirrored() { // a promotion
+			urgent = append(urgent, t.Partitions[0].Copy.PromotedAt)
+		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -25,8 +25,8 @@ type storedPair struct {
 	spec     mirror.Spec
 }
 
-func startStoredPair(t *testing.T, size int16, tiered bool) *storedPair {
-	to := newArchive(newJoinable(t, mirrorHosts, noBalance))
+func startStoredPair(t *testing.T, size int16, tiered bool, properties ...string) *storedPair {
+	to := newArchive(newJoinable(t, append(properties, mirrorHosts, noBalance)...))
 	from := newArchive(mirrorSide(t, to.net, 1, 1, nil)).start("local.retention.ms=1000", 1)
 	p := &storedPair{&mirrorPair{t: t, name: "old", src: from.nodes, dst: to.nodes}, from, to, &heir{newLedger(to.nodes), to.store}, mirror.Spec{ReplicationFactor: size}}
 	if tiered {
@@ -152,6 +152,29 @@ func TestPendingDeletionSparesNextCopy(t *testing.T) {
 		next.recover("", true, "the mirror old is paused")
 		next.begin(1)
 		(&archive{nodes: next.nodes, end: p.to.end}).wantFrom(0)
+	})
+}
+
+// Otherwise the topics would come back read-only, although clients have written to them.
+func TestPromotionDoesNotWaitForTheNextSnapshot(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startStoredPair(t, 1, true, "blumfeld.tier.upload.ms=3600000")
+		p.create(p.spec)
+		p.follow(5)
+		wait.Pass(time.Minute)
+		p.promote(false)
+		p.to.write(5)
+		p.to.awaitRemote()
+		wait.Pass(time.Minute)
+
+		next := p.heir.next()
+		p.heir.die()
+		next.recover("", true)
+		next.begin(1)
+		back := &archive{nodes: next.nodes, end: p.to.end}
+		back.awaitStatus("")
+		back.write(1)
+		back.wantFrom(0)
 	})
 }
 
