@@ -3,7 +3,9 @@ package s3
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -21,16 +23,18 @@ const maxFileBytes = 16 << 20
 
 // loadConfig is config.LoadDefaultConfig with our reader of files. AWS's library skips in silence what it cannot open or parse, such as a
 // profile after a byte order mark. Without its endpoint, the records would go to Amazon.
-func loadConfig(ctx context.Context, configure func(*config.LoadOptions) error) (cfg aws.Config, err error) {
+func (o Options) loadConfig(ctx context.Context) (cfg aws.Config, err error) {
 	env, err := config.NewEnvConfig()
 	if err != nil {
 		return cfg, err
 	}
-	settings, err := readProfiles(cmp.Or(env.SharedConfigFile, config.DefaultSharedConfigFilename()))
+	hasLogin := o.AccessKeyID != "" || o.InstanceRole || env.Credentials.HasKeys() ||
+		cmp.Or(env.WebIdentityTokenFilePath, env.ContainerCredentialsEndpoint, env.ContainerCredentialsRelativePath) != ""
+	settings, err := findProfiles(env.SharedConfigFile, config.DefaultSharedConfigFilename(), hasLogin)
 	if err != nil {
 		return cfg, err
 	}
-	keys, err := readProfiles(cmp.Or(env.SharedCredentialsFile, config.DefaultSharedCredentialsFilename()))
+	keys, err := findProfiles(env.SharedCredentialsFile, config.DefaultSharedCredentialsFilename(), hasLogin)
 	if err != nil {
 		return cfg, err
 	}
@@ -42,7 +46,7 @@ func loadConfig(ctx context.Context, configure func(*config.LoadOptions) error) 
 		return cfg, err
 	}
 	options := []func(*config.LoadOptions) error{
-		configure, config.WithWebIdentityRoleCredentialOptions(decodeWebToken), config.WithEndpointCredentialOptions(decodeContainerToken),
+		o.configure, config.WithWebIdentityRoleCredentialOptions(decodeWebToken), config.WithEndpointCredentialOptions(decodeContainerToken),
 	}
 	if path := cmp.Or(env.CustomCABundle, profile.CustomCABundle); path != "" {
 		bundle, err := textfile.ReadFile(path, maxFileBytes)
@@ -65,9 +69,19 @@ type profiles struct {
 	text string // "" if the library can read the file itself
 }
 
+// findProfiles reads the file that a variable names, or else that in the home. A service often has the home of another user, so a broker that
+// has its login from elsewhere does without a file that it cannot read there.
+func findProfiles(named, inHome string, hasLogin bool) (profiles, error) {
+	file, err := readProfiles(cmp.Or(named, inHome))
+	if named == "" && hasLogin && errors.As(err, new(*fs.PathError)) {
+		return profiles{path: os.DevNull}, nil
+	}
+	return file, err
+}
+
 func readProfiles(path string) (profiles, error) {
 	info, err := os.Stat(path)
-	if err != nil { // a service often has the home of another user
+	if err != nil { // it is missing, or its folder does not tell
 		return profiles{path: os.DevNull}, nil
 	}
 	f, err := os.Open(path)

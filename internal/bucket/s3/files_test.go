@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -111,5 +112,18 @@ func TestUnreadFileIsNamed(t *testing.T) {
 				t.Errorf("%s: a request was sent", c.path)
 			}
 		}, c.variable+"="+c.path)
+	}
+}
+
+// A service often has the home of another user. Root may read every file, so folders stand for them, as Docker makes for a missing file.
+func TestUnreadableHome(t *testing.T) {
+	for _, name := range []string{"config", "credentials"} {
+		home := t.TempDir()
+		if err := os.MkdirAll(home+"/.aws/"+name, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		usual := []string{"HOME=" + home, "AWS_CONFIG_FILE=", "AWS_SHARED_CREDENTIALS_FILE="}
+		inSite(t, func(t *testing.T, s *site) { s.expect(s.get(), "") }, usual...)
+		inSite(t, func(t *testing.T, s *site) { s.expect(s.get(), home+"/.aws/"+name) }, append(usual, noKeys)...)
 	}
 }

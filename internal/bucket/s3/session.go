@@ -71,7 +71,7 @@ func (s *Store) forget(in *session) bool {
 }
 
 func (o Options) newSession(ctx context.Context) (*session, error) {
-	cfg, err := loadConfig(ctx, o.configure)
+	cfg, err := o.loadConfig(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("AWS's variables and files: %s", clean(err.Error(), aws.Credentials{}))
 	}
