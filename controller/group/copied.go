@@ -32,7 +32,8 @@ type CopyRequest struct {
 	Final bool
 	// Share says that the offsets are the start offsets of a share group. With -1, share.auto.offset.reset decides.
 	Share bool
-	// Delete says that the source has no offsets for these partitions. Only copied offsets are deleted, and with the last one the group.
+	// Delete says that the source has no offsets for these partitions. Only copied offsets are deleted, and with the last one the group. A group
+	// that has committed anything here keeps all: many clients do not commit the partitions in which they have read nothing.
 	Delete bool
 }
 
@@ -90,12 +91,16 @@ func (r *CopyRequest) handle(s *core, w *waiter[CopyResponse]) {
 	_, shares := kindOf[*shareKind](g)
 	inFlight, outcomes := p.commitsInFlight(r.Group), make([]CopyOutcome, len(r.Offsets))
 	var records []OffsetRecord
+	var usedAt int64
+	if r.Delete {
+		usedAt = stored.lastOwnCommit()
+	}
 	for i, o := range r.Offsets {
 		tp := TopicPartition{o.Topic, o.Partition}
 		old, has := stored.committed.at(blockOf(o.Topic, o.Partition))
 		// A commit after the promotion has no claim, and restored metadata can have forgotten the promotion.
 		own := stored.claims[tp] >= o.Began || stored.claims[tp] == 0 && old.timeMs > o.Began
-		own = own || r.Delete && has && stored.claims[tp] != byMirror
+		own = own || r.Delete && has && (stored.claims[tp] != byMirror || usedAt >= o.Began)
 		switch current, late := s.admitCopy(o, r.Final); {
 		case !current:
 			outcomes[i] = NotNow
@@ -119,6 +124,17 @@ func (r *CopyRequest) handle(s *core, w *waiter[CopyResponse]) {
 	} else {
 		s.gather(p, answer, records)
 	}
+}
+
+// lastOwnCommit returns when a client of this cluster has last committed, in Unix milliseconds, or 0.
+func (g *groupOffsets) lastOwnCommit() (last int64) {
+	g.partitions(func(topic string, partition int32) {
+		if claim := g.claims[TopicPartition{topic, partition}]; claim != byMirror {
+			o, _ := g.committed.at(blockOf(topic, partition))
+			last = max(last, claim, o.timeMs)
+		}
+	})
+	return last
 }
 
 // hasOnly reports whether the records name all partitions of a group.

@@ -129,6 +129,31 @@ func TestMirrorFollowsDeletedOffsets(t *testing.T) {
 	})
 }
 
+// Many clients commit only the partitions in which they have read something. Once they have moved, their group expires at the source.
+func TestMirrorKeepsTheOffsetsOfAGroupThatHasMoved(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startMirrorPair(t, 1, 1)
+		for _, topic := range []string{"busy", "idle", "promoted"} {
+			p.topic(topic, 1, 10)
+			p.commitAt(p.src, "early", topic, 3)
+			p.commitAt(p.src, "late", topic, 3)
+		}
+		p.create(mirror.Spec{})
+		p.awaitCaughtUp("busy", "idle", "promoted")
+		wait.Pass(twoPolls)
+		p.promote(false, "promoted")
+		p.commitAt(p.dst, "early", "busy", 8)
+		p.commitAt(p.dst, "late", "promoted", 8)
+		p.deleteGroup(p.src, "early")
+		p.deleteGroup(p.src, "late")
+		wait.Pass(twoPolls)
+		p.promote(false)
+		if early, late := p.offsetHere("early", "idle"), p.offsetHere("late", "idle"); early != 3 || late != 3 {
+			t.Errorf("the offsets are %d and %d, want 3", early, late)
+		}
+	})
+}
+
 func TestMirrorCopiesShareGroups(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := startMirrorPair(t, 1, 3, "share.coordinator.state.topic.num.partitions=3")
