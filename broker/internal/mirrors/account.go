@@ -33,7 +33,8 @@ type audit struct {
 }
 
 func (a *audit) renew(ctx context.Context, j *Job, s *survey) mirror.Extras {
-	if time.Since(a.at) >= rarely || slices.ContainsFunc(a.found.Unknowns, func(n mirror.Note) bool { return n.Kind == mirror.KindPending }) {
+	outdated := func(n mirror.Note) bool { return n.Kind == mirror.KindPending || s.topics[n.Topic] != nil }
+	if time.Since(a.at) >= rarely || slices.ContainsFunc(a.found.Unknowns, outdated) {
 		var hanging notes
 		hanging, a.open = s.watchOpen(ctx, j.topics((*metadata.Copy).Foreign), a.open)
 		a.at, a.found = time.Now(), s.hidden(ctx, j)
@@ -88,17 +89,21 @@ func Example(pattern string) string {
 // hidden looks for chosen topics that the source's metadata lacks because of an ACL. The log directories have all names. Without them, the
 // refusal of a name that nobody uses shows that the login may not see all topics.
 func (s *survey) hidden(ctx context.Context, j *Job) mirror.Extras {
+	if j.Spec.Since > 0 {
+		return mirror.Extras{}
+	}
 	examples := make(map[string]string)
 	for _, p := range j.Spec.Topics {
-		if name := Example(p); name != p && !j.Spec.Exclude.Match(name) && metadata.ValidateTopicName(name) == "" {
+		if name := Example(p); name != p && !j.Spec.Exclude.Match(p) && metadata.ValidateTopicName(name) == "" {
 			examples[name] = p
 		}
 	}
-	if len(examples) == 0 || j.Spec.Since > 0 {
-		return mirror.Extras{}
+	var only []kmsg.DescribeLogDirsRequestTopic
+	if len(examples) == 0 { // a topic that was named is missed anyway, but this one comes unasked
+		only = []kmsg.DescribeLogDirsRequestTopic{{Topic: metadata.SchemasTopic, Partitions: []int32{0}}}
 	}
 	var unknowns, warnings notes
-	stored, complete := s.stored(ctx)
+	stored, complete := s.stored(ctx, only)
 	asked := slices.DeleteFunc(stored, func(name string) bool { return s.topics[name] != nil || !s.chosen(name, false) })
 	if asked = asked[:min(len(asked), maxPartitions)]; !complete {
 		asked = append(asked, slices.Sorted(maps.Keys(examples))...)
@@ -117,21 +122,21 @@ func (s *survey) hidden(ctx context.Context, j *Job) mirror.Extras {
 	}
 	if err != nil {
 		unknowns.add(mirror.KindPending, "", "", "cannot find out whether the source hides topics: %v", err)
-	} else if len(stored) == 0 && !complete && len(denied) == 0 {
+	} else if len(examples) > 0 && len(stored) == 0 && !complete && len(denied) == 0 {
 		warnings.add("hidden_topics", "", "The login needs Describe on the cluster for that.", "the source does not show its log directories, so a topic that an ACL hides goes unnoticed")
 	}
 	return mirror.Extras{Unknowns: unknowns.short(), Warnings: warnings}
 }
 
-// stored returns the sorted names of the topics in the source's log directories.
-func (s *survey) stored(ctx context.Context) (names []string, complete bool) {
+// stored returns the sorted names of the topics in the source's log directories. With nil, it asks for all.
+func (s *survey) stored(ctx context.Context, only []kmsg.DescribeLogDirsRequestTopic) (names []string, complete bool) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	var mu sync.Mutex
 	found, complete := make(map[string]bool), true
 	each(len(s.brokers), func(i int) {
 		var dirs []kmsg.DescribeLogDirsResponseDir
-		if out, err := s.client.Ask(ctx, s.brokers[i].ID, kmsg.NewPtrDescribeLogDirsRequest()); err == nil {
+		if out, err := s.client.Ask(ctx, s.brokers[i].ID, &kmsg.DescribeLogDirsRequest{Topics: only}); err == nil {
 			dirs = out.(*kmsg.DescribeLogDirsResponse).Dirs
 		}
 		mu.Lock()

@@ -313,7 +313,9 @@ func (p *promotion) accountFor(ctx context.Context) {
 		p.seen, err = p.m.survey(short, p.Job)
 	}
 	if err != nil {
-		p.warnings.add("source", "", p.command("status")+" shows what the last poll has found.", "the source was not asked for topics that are left out: %v", err)
+		_, last := p.m.gather(ctx, p.Job, glance, true)
+		p.account = last.Account
+		p.warnings.add("source", "", "", "only the last poll tells which topics are left out, because the source does not answer: %v", err)
 	} else {
 		p.account = p.seen.account(ctx, p.Job)
 	}

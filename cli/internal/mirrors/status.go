@@ -51,9 +51,10 @@ func statusCommand(c *call.Call) *cobra.Command {
 	return named(c, cmd, func(ctx context.Context, m *client, _ []string) error {
 		s, err := m.status(ctx)
 		if err == nil && wait {
-			if s, err = m.catchUp(ctx, nil); err == nil {
-				s, err = m.settle(ctx, s)
-			}
+			s, err = m.catchUp(ctx, nil)
+		}
+		if err == nil {
+			s, err = m.settle(ctx, s, wait)
 		}
 		if err == nil {
 			err = c.Print(s, func() error { printStatus(c.Terminal, s, partitions); return nil })
@@ -84,10 +85,18 @@ func has(notes []mirror.Note, kind string) bool {
 	return slices.ContainsFunc(notes, func(n mirror.Note) bool { return n.Kind == kind })
 }
 
-// settle gives a mirror that has caught up a few polls to finish its first round, or to overcome an election.
-func (m *client) settle(ctx context.Context, s mirror.Status) (mirror.Status, error) {
-	for end := time.Now().Add(20 * time.Second); m.halted(s) == nil && time.Now().Before(end); {
-		if s.State != mirror.Troubled && !has(s.Unknowns, mirror.KindPending) || !backoff.Sleep(ctx, 100*time.Millisecond) {
+// settle lets a mirror finish its first poll, so that a status right after a change does not fail. With `wait`, it can also overcome an election.
+func (m *client) settle(ctx context.Context, s mirror.Status, wait bool) (mirror.Status, error) {
+	limit := 5 * time.Second
+	if wait {
+		limit = 20 * time.Second
+	}
+	for end := time.Now().Add(limit); m.halted(s) == nil && time.Now().Before(end); {
+		unsettled := has(s.Unknowns, mirror.KindPending)
+		if s.State == mirror.Troubled {
+			unsettled = wait
+		}
+		if !unsettled || !backoff.Sleep(ctx, 100*time.Millisecond) {
 			break
 		}
 		if next, err := m.status(ctx); err == nil { // otherwise the last one counts

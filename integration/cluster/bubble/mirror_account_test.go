@@ -87,7 +87,9 @@ func TestMirrorWithTheRightsOfAConsumer(t *testing.T) {
 		p.wantAccount(plan("*", "").Extras, "hidden_groups: hidden_topics:")
 		p.wantAccount(plan("orders", "billing pricing").Extras, "groups_refused:")
 		p.wantAccount(plan("ord*", "bill*").Extras, "")
-		p.create(p.of("ord*"))
+		spec := p.of("ord*")
+		spec.ExcludeGroups = mirror.Patterns{"*-*"}
+		p.create(spec)
 		p.shell("mirror status old --wait", call.Incomplete, "further groups")
 		p.shell("mirror alter old --group bill*", 0)
 		p.shell("mirror status old --wait", 0, "^warning .*log directories")
@@ -285,5 +287,57 @@ func TestMirrorOfAFaultySource(t *testing.T) {
 		} else if p.wantAccount(proof.Extras, "internal:__private"); noteOf(proof.Warnings, "hidden_topics") == nil {
 			t.Errorf("nothing warns of the hidden topic: %+v", proof.Warnings)
 		}
+	})
+}
+
+// The log directories show what is hidden, whatever the patterns are. Any choice includes _schemas.
+func TestMirrorFindsHiddenTopicsForAnyChoice(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startGuardedPair(t, 1)
+		p.topic("_schemas", 1, 0, "cleanup.policy", "compact")
+		p.topic("empty", 1, 0)
+		p.src.addACLs("node1 read,describe-configs topic:orders topic:empty", "node1 describe group:* cluster")
+		for _, c := range []struct{ topics, exclude, want string }{
+			{"orders empty", "", "hidden_topic:_schemas"},
+			{"orders empty", "_schemas", ""},
+			{"*", "*-* _schemas", "hidden_topic:prices"},
+			{"*", "prices _schemas", ""},
+		} {
+			spec := p.of(strings.Fields(c.topics)...)
+			spec.Exclude, spec.ReplicationFactor = strings.Fields(c.exclude), 9 // so that nothing is created
+			plan, err := p.tryCreate(spec)
+			p.dst.Check(err)
+			if got := accountOf(plan.Extras); got != c.want {
+				t.Errorf("%s without %s: not copied: %s, want %s", c.topics, c.exclude, got, c.want)
+			}
+		}
+	})
+}
+
+func TestMirrorStatusOfAHealthyMirrorSucceedsAtOnce(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startGuardedPair(t, 1)
+		p.src.addACLs("node1 read,describe-configs topic:orders", "node1 describe group:* cluster")
+		p.faults.answer(func(kmsg.Response) { wait.Pass(50 * time.Millisecond) })
+		p.create(p.of())
+		p.shell("mirror status old --wait", call.Incomplete, "^UNKNOWN +prices")
+		p.src.addACLs(mirrorRights()...)
+		p.awaitCaughtUp("orders", "prices")
+		wait.Pass(twoPolls)
+		p.shell("mirror status old", 0)
+		p.shell("mirror alter old --rate 1MB", 0)
+		p.shell("mirror status old", 0)
+	})
+}
+
+func TestMirrorPromotionRemembersWhatTheSourceHid(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startGuardedPair(t, 1, openToAll)
+		p.src.addACLs("!node1 all topic:prices")
+		p.create(p.of())
+		p.shell("mirror promote old", call.Incomplete, "^UNKNOWN +prices")
+		wait.Pass(twoPolls)
+		p.src.Kill(0)
+		p.shell("mirror promote old", call.Incomplete, "^UNKNOWN +prices")
 	})
 }

@@ -72,7 +72,7 @@ func (v *view) checkList(ctx context.Context, broker int32, refusal error) (name
 	}
 	patterns = slices.DeleteFunc(slices.Clone(patterns), func(p string) bool {
 		_, listed := slices.BinarySearch(v.listed, p)
-		return listed || matches(v.Spec.ExcludeGroups, mirrors.Example(p))
+		return listed || matches(v.Spec.ExcludeGroups, p)
 	})
 	for _, p := range patterns {
 		asked = append(asked, mirrors.Example(p))

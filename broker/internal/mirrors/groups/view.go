@@ -85,7 +85,7 @@ func (v *view) account(e *mirror.Extras) {
 	if len(v.refused) > 0 {
 		e.Unknowns = append(e.Unknowns, mirror.Note{
 			Kind: "groups_refused", Text: fmt.Sprintf("the source does not tell the offsets of %d of its groups", len(v.refused)),
-			Remedy: "Give the login Describe on them, or leave them out with --exclude-group.",
+			Remedy: "Give the login Describe on them, or choose others with --group or --exclude-group.",
 		})
 	}
 }
