@@ -103,9 +103,12 @@ func (p *Prover) step(ctx context.Context) (looked bool, err error) {
 	switch {
 	case sight == tier.Unread || p.o.Address == "":
 	case proof.Standing == tier.Shares:
-		if anyBroker(image, func(_ metadata.Broker, of tier.Proof) bool { return of.Standing == tier.Asking && of.Asked == id.Object }) {
+		if anyBroker(image, func(_ metadata.Broker, of tier.Proof) bool {
+			return of.Standing == tier.Asking && of.Asked == id.Object
+		}) {
 			return true, p.write(ctx, image, id.Store)
 		}
+	case image.LacksTier(p.o.NodeID): // the broker with the proof is at most down
 	case !anyBroker(image, func(b metadata.Broker, of tier.Proof) bool { return of.Standing == tier.Shares && !b.Fenced }):
 		return true, p.begin(ctx, image, sight)
 	}
@@ -140,25 +143,28 @@ func (p *Prover) read(ctx context.Context, cluster string, id tier.Identity) (ti
 	}
 }
 
-// begin makes this broker's store the cluster's. One that lacks the identity must show the cluster's records instead.
+// begin makes this broker's store the cluster's. One that lacks the identity must show one of the newest uploads instead. It must show all of
+// them if another store has a better claim, because an old copy can have the identity and the last upload of an idle partition.
 func (p *Prover) begin(ctx context.Context, image *metadata.Image, sight tier.Sight) error {
-	if sight == tier.Found {
+	contested := image.TierShared() || image.TierProof(p.o.NodeID).Standing == tier.Lacks
+	if sight == tier.Found && !contested {
 		return p.write(ctx, image, "")
 	}
 	uploads := newestUploads(image)
-	if len(uploads) == 0 && image.TierShared() { // the broker with the proof is only down
+	if sight != tier.Found && len(uploads) == 0 && image.TierShared() { // the broker with the proof is only down
 		return ErrOtherStore
 	}
+	var missing []string
 	for _, u := range uploads {
 		// The metadata can be older than the bucket, and then a later manifest has replaced the pointer's.
 		if stamps, err := u.folder.Manifests(ctx, p.o.Bucket); err != nil {
 			return err
-		} else if len(stamps) > 0 && stamps[len(stamps)-1].Compare(u.Stamp) >= 0 {
-			return p.write(ctx, image, "")
+		} else if len(stamps) == 0 || stamps[len(stamps)-1].Compare(u.Stamp) < 0 {
+			missing = append(missing, u.folder.Key(u.Stamp, tier.KindManifest))
 		}
 	}
-	if len(uploads) > 0 {
-		return fmt.Errorf("%w, such as %s", ErrOtherStore, uploads[0].folder.Key(uploads[0].Stamp, tier.KindManifest))
+	if len(missing) > 0 && (contested || len(missing) == len(uploads)) {
+		return fmt.Errorf("%w, such as %s", ErrOtherStore, missing[0])
 	}
 	return p.write(ctx, image, "")
 }
