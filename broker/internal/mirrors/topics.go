@@ -166,7 +166,10 @@ func (m *Manager) configure(ctx context.Context, j *Job, y *synced, c configurer
 	for _, name := range names {
 		here := j.here(name)
 		configs, told := theirs[name]
-		if !told || j.count(here, stopped) > 0 { // the source can have another topic
+		if j.count(here, stopped) > 0 { // the source can have another topic
+			continue
+		} else if !told { // after a promotion, an old retention would remove what the source keeps
+			y.problems.add("pending", name, j.forceRemedy(name), "the source does not tell the configuration of this topic")
 			continue
 		}
 		next, now := c.follow(name, configs, here.Configs, y.taken[name])
@@ -194,7 +197,7 @@ func (m *Manager) configure(ctx context.Context, j *Job, y *synced, c configurer
 		if name := changes[i].Resource.Name; err == nil {
 			y.remember(j, name, after[i])
 		} else {
-			y.warnings.add("config_failed", name, "", "cannot follow the source's configuration: %v", err)
+			y.problems.add("config_failed", name, "", "cannot follow the source's configuration: %v", err)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -158,6 +159,27 @@ func TestFirstPassCountsExpiredRecords(t *testing.T) {
 		proof := p.promote(false)
 		if p.wantCuts(proof, 1, 1003, 1003); noteOf(proof.Warnings, "expired") == nil {
 			t.Errorf("%+v", proof.Warnings)
+		}
+	})
+}
+
+func TestPromotionWaitsForTheSourcesConfiguration(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startTidyPair(t, 1)
+		p.topic("t", 1, 5, "retention.ms", "20000")
+		p.create(mirror.Spec{})
+		p.awaitCaughtUp("t")
+		p.faults.answer(func(out kmsg.Response) {
+			if _, ok := out.(*kmsg.DescribeConfigsResponse); ok {
+				refusals(kerr.UnknownServerError)(out)
+			}
+		})
+		p.configure(p.src, "t", "retention.ms", "-1")
+		p.wantWaiting("pending", false)
+		p.faults.answer(nil)
+		p.promote(false)
+		if wait.Pass(time.Minute); p.startOf(p.dst, "t") != 0 {
+			t.Error("the copy has lost records")
 		}
 	})
 }
