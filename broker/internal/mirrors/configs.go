@@ -119,10 +119,13 @@ func (c configurer) follow(topic string, theirs []sourceConfig, current map[stri
 	maps.Copy(now.Configs, last.Configs)
 	var due []string
 	for _, key := range keysOf(wish, last.Configs) {
+		// A poll can have ended after it has narrowed the policy, and before it has remembered that.
+		narrowed := key == config.TopicCleanupPolicy.Name() &&
+			c.effective(current, key) == commonPolicy(c.effective(last.Configs, key), c.effective(wish, key))
 		switch from, to := c.effective(current, key), c.effective(wish, key); {
 		case same(current, wish, key):
 			assign(now.Configs, wish, key)
-		case !same(current, last.Configs, key): // a user has chosen it
+		case !same(current, last.Configs, key) && !narrowed: // a user has chosen it
 		case !last.Anew && removesMore(key, from, to) && !c.spec.FollowStart.Match(topic):
 			if _, told := wish[key]; told && key == config.TopicCleanupPolicy.Name() { // the old policy would remove what the source now keeps
 				from = commonPolicy(from, to)

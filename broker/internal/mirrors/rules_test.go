@@ -3,6 +3,7 @@ package mirrors
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -58,6 +59,21 @@ func TestConfigurationOfACopy(t *testing.T) {
 			last.OwnRetention || last.OwnCompaction {
 			t.Errorf("%s: %v, %+v", name, got, last)
 		}
+	}
+}
+
+// A broker can end after it has changed the topic, and before it has noted that.
+func TestEmptiedPolicyStaysTheMirrors(t *testing.T) {
+	values, _, err := config.Parse(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	policy := func(value string) []sourceConfig { return []sourceConfig{{Name: "cleanup.policy", Value: &value}} }
+	c := newConfigurer(mirror.Spec{}, values)
+	configs, noted := c.follow("t", policy("delete"), nil, taken{Anew: true})
+	configs, want := c.follow("t", policy("compact"), configs, noted)
+	if _, got := c.follow("t", policy("compact"), configs, noted); len(got.Warnings) != 1 || !reflect.DeepEqual(got, want) {
+		t.Errorf("%+v, want %+v", got, want)
 	}
 }
 
