@@ -42,11 +42,11 @@ func readPassword(file string, private bool) (string, error) {
 	case private && info.Mode().Perm()&0o007 != 0:
 		return "", fmt.Errorf("every user of this machine has access to %s; change this with: chmod 600 %[1]s", file)
 	}
-	text, err := textfile.ReadFile(file, maxPassword)
+	text, err := textfile.ReadValue(file, maxPassword)
 	if err != nil {
 		return "", err
 	}
-	password := strings.TrimRight(text, "\n")
+	password := strings.TrimRight(text, "\r\n")
 	switch {
 	case password == "":
 		err = errors.New(file + " is empty")

@@ -18,6 +18,7 @@ func TestPasswordFile(t *testing.T) {
 		"no line end":                   {"two apples", 0o640, "", "two apples"},
 		"byte order mark":               {"\ufefftwo apples\r\n", 0o600, "", "two apples"},
 		"UTF-16":                        {"\xff\xfe\xe4\x00b\x00\r\x00\n\x00", 0o600, "", "äb"},
+		"any bytes":                     {"\xe4\rb\r\n", 0o600, "", "\xe4\rb"},
 		"empty":                         {"\n", 0o600, "", "is empty"},
 		"two lines":                     {"two\napples\n", 0o600, "", "more than one line"},
 		"another file":                  {strings.Repeat("x", 5000), 0o600, "", "more than 1024 bytes"},

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"blumfeld/broker/config"
+	"blumfeld/internal/textfile"
 )
 
 // bitnamiPrefix begins the name of each property in Bitnami's image.
@@ -49,7 +50,7 @@ func (m Machine) Lookup(name string) (string, error) {
 	if file == "" || m.get(name) != "" {
 		return m.get(name), nil
 	}
-	text, err := m.read(file)
+	text, err := textfile.ReadFS(m.Root, m.name(file), maxFile, textfile.Value) // a password can be any bytes
 	if err != nil {
 		return "", fmt.Errorf("%s_FILE: %w", name, err)
 	}

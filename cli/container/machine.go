@@ -38,10 +38,12 @@ func Local(env []string) Machine {
 	}
 }
 
+// maxFile limits a file that the user has mounted.
+const maxFile = 1 << 20
+
 // read returns the text of a file that the user has mounted.
 func (m Machine) read(file string) (string, error) {
-	const maxFile = 1 << 20
-	return textfile.ReadFS(m.Root, m.name(file), maxFile)
+	return textfile.ReadFS(m.Root, m.name(file), maxFile, textfile.Text)
 }
 
 // commandTimeout is the time that the command in a variable may take.

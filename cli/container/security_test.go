@@ -76,6 +76,16 @@ func TestUsersOfBitnami(t *testing.T) {
 	}
 }
 
+// Clients and the nodes of an earlier version send the bytes of the file.
+func TestPasswordFileOfBitnami(t *testing.T) {
+	for file, want := range map[string]string{"\xe4\rb\n": "\xe4\rb", "a\x00b": "a\x00b", "\ufeffab\r\n": "ab", "\xff\xfe\xe4\x00": "ä"} {
+		m := machine([]string{"KAFKA_CONTROLLER_PASSWORD_FILE=/secret"}, map[string]string{"/secret": file})
+		if got, err := m.Lookup("KAFKA_CONTROLLER_PASSWORD"); err != nil || got != want {
+			t.Errorf("%q gives %q, want %q; error %v", file, got, want, err)
+		}
+	}
+}
+
 func TestBitnamiWithoutLoginsOfNodes(t *testing.T) {
 	const (
 		single = "KAFKA_CFG_LISTENERS=IN://:1,CONTROLLER://:2;KAFKA_CFG_INTER_BROKER_LISTENER_NAME=IN;KAFKA_CLIENT_PASSWORDS=p;" +

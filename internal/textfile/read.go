@@ -18,14 +18,22 @@ func ReadAll(r io.Reader, limit int) ([]byte, error) {
 }
 
 // ReadFile returns the Text of a file with at most `limit` bytes. Each error is an *fs.PathError.
-func ReadFile(path string, limit int) (string, error) {
-	return read(func(path string) (fs.File, error) { return os.Open(path) }, path, limit)
+func ReadFile(path string, limit int) (string, error) { return read(openFile, path, limit, Text) }
+
+// ReadValue is ReadFile for the Value of a file.
+func ReadValue(path string, limit int) (string, error) { return read(openFile, path, limit, Value) }
+
+// ReadFS is ReadFile in a file system. `decode` is Text or Value.
+func ReadFS(fsys fs.FS, name string, limit int, decode Decoder) (string, error) {
+	return read(fsys.Open, name, limit, decode)
 }
 
-// ReadFS is ReadFile in a file system.
-func ReadFS(fsys fs.FS, name string, limit int) (string, error) { return read(fsys.Open, name, limit) }
+// Decoder turns the bytes of a file into a string.
+type Decoder func([]byte) (string, error)
 
-func read(open func(string) (fs.File, error), path string, limit int) (text string, _ error) {
+func openFile(path string) (fs.File, error) { return os.Open(path) }
+
+func read(open func(string) (fs.File, error), path string, limit int, decode Decoder) (text string, _ error) {
 	f, err := open(path)
 	if err != nil {
 		return "", err
@@ -33,7 +41,7 @@ func read(open func(string) (fs.File, error), path string, limit int) (text stri
 	defer f.Close()
 	data, err := ReadAll(f, limit)
 	if err == nil {
-		text, err = Text(data)
+		text, err = decode(data)
 	}
 	if _, named := err.(*fs.PathError); err != nil && !named {
 		err = &fs.PathError{Op: "read", Path: path, Err: err}

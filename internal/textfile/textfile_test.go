@@ -28,7 +28,7 @@ func TestReadFS(t *testing.T) {
 		strings.Repeat("a", 16):                     strings.Repeat("a", 16),
 		strings.Repeat("a", 17):                     "read f: it has more than 16 bytes",
 	} {
-		got, err := ReadFS(fstest.MapFS{"f": {Data: []byte(data)}}, "f", 16)
+		got, err := ReadFS(fstest.MapFS{"f": {Data: []byte(data)}}, "f", 16, Text)
 		if err != nil {
 			got = err.Error()
 		}
