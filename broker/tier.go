@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -11,6 +12,7 @@ import (
 	"blumfeld/broker/internal/steward"
 	"blumfeld/broker/settings"
 	"blumfeld/broker/throttle"
+	"blumfeld/controller/metadata"
 	"blumfeld/internal/backoff"
 	"blumfeld/internal/tier/keeper"
 )
@@ -20,7 +22,7 @@ func (n *node) addTier(deps *api.Deps, live *settings.Live) {
 	quota := throttle.NewQuota(throttle.Unlimited)
 	n.keeper = keeper.New(keeper.Options{
 		NodeID: deps.NodeID, BrokerEpoch: n.cluster.Epoch, Set: deps.Partitions, Controller: n.controller,
-		Bucket: n.bucket, ReadOnly: config.TierReadOnly.Of(n.Values),
+		Bucket: n.bucket, Proved: n.prover.MayWrite, ReadOnly: config.TierReadOnly.Of(n.Values),
 		Policy: live.Tier,
 		Throttle: func(ctx context.Context, bytes int) error {
 			for ctx.Err() == nil {
@@ -64,16 +66,43 @@ func (n *node) prepareStopUploads() {
 // uploadBeforeLeaving runs while a member still serves. If all nodes stop, its successors and the controllers may not be there later.
 func (n *node) uploadBeforeLeaving() {
 	if u := &n.lastUploads; u.left > 0 && !n.cluster.Alone() {
-		_ = u.flush(u.left * 4 / 5) // the second pass tries again, and tells what is left
+		// The second pass has what arrived during the first. A successor that stops too may never learn that these records are committed.
+		spare := u.left / 5
+		for pass := 0; pass < 2 && u.left > spare; pass++ {
+			_ = u.flush(u.left - spare) // uploadAfterServing tries again, and tells what is left
+		}
 	}
 }
 
 // uploadAfterServing runs when no more records arrive.
 func (n *node) uploadAfterServing() {
 	if u := &n.lastUploads; u.left > 0 {
+		u.left -= n.awaitLastLeaders(u.left / 5)
 		if err := u.flush(u.left); err != nil {
 			n.Logger.Warn("the broker stops although the bucket lacks some of its latest data", "err", err,
 				"remedy", "keep the disks; if the store only needs more time, raise "+config.TierStopMs.Name())
+		}
+	}
+}
+
+// awaitLastLeaders waits for the partitions that other stopping brokers are just handing to this one, and returns how long that took. The last
+// active broker does not wait when it leaves, so it would miss them.
+func (n *node) awaitLastLeaders(limit time.Duration) time.Duration {
+	began, giveUp, me := time.Now(), time.After(limit), settings.NodeID(n.Values)
+	for {
+		changed, image, coming := n.controller.Changed(), n.controller.Image(), false
+		for t := range image.Topics() {
+			coming = coming || slices.ContainsFunc(t.Partitions, func(p metadata.PartitionState) bool {
+				return p.Leader != metadata.NoLeader && !image.Active(p.Leader) && slices.Contains(p.ISR, me)
+			})
+		}
+		if !coming || !image.Active(me) {
+			return time.Since(began)
+		}
+		select {
+		case <-changed:
+		case <-giveUp:
+			return limit
 		}
 	}
 }

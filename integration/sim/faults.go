@@ -126,7 +126,10 @@ func (c *cluster) cause(kind Fault, n *node) {
 	case Stop:
 		if p.mayStop == nil && (!c.anyLossy() || c.safeWithout(n)) {
 			c.note("broker %d: controlled shutdown", n.id)
-			p.mayStop, p.lingers = p.heart.Leave(), c.tiering != nil && c.rng.IntN(2) == 0
+			p.mayStop, p.lingers = p.heart.Leave(), p.copyAll != nil && c.rng.IntN(4) > 0
+			if p.lingers {
+				p.copyAll()
+			}
 			p.after(5*time.Second, p.stop) // the same time limit as in the package cluster
 		}
 	case Hang:

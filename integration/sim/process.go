@@ -47,6 +47,7 @@ type node struct {
 
 // process is a run of a broker. It has the real parts of a broker, connected as in package broker.
 type process struct {
+	copyAll func()           // gives each partition a turn of its uploads; nil without a tier
 	prover  *identity.Prover // nil without a tier
 	c       *cluster
 	node    *node

@@ -97,7 +97,7 @@ func (p *process) readTier(o *replica.SetOptions) {
 func (p *process) keepTier(logger *slog.Logger) {
 	c, t, b := p.c, p.c.tiering, p.prover.Guard()
 	k := keeper.New(keeper.Options{
-		NodeID: p.node.id, BrokerEpoch: func() int64 { return p.epoch }, Set: p.set, Controller: p.controller, Bucket: b,
+		NodeID: p.node.id, BrokerEpoch: func() int64 { return p.epoch }, Set: p.set, Controller: p.controller, Bucket: b, Proved: p.prover.MayWrite,
 		Policy: func(_ *metadata.Image, topic *metadata.Topic) keeper.Policy {
 			p.allowExpiry() // each decision of the keeper begins here
 			policy := t.policy
@@ -130,7 +130,7 @@ func (p *process) keepTier(logger *slog.Logger) {
 		})
 	}
 	p.every(t.interval/2, func() { job("prove its store", p.prover.Step) })
-	p.every(t.interval, func() {
+	p.copyAll = func() {
 		for _, h := range p.hosted() {
 			name := fmt.Sprintf("copy %x-%d in epoch %d", h.topic[:4], h.partition, h.State().LeaderEpoch)
 			if copiers[name] == nil {
@@ -142,7 +142,8 @@ func (p *process) keepTier(logger *slog.Logger) {
 				job(name, copiers[name].copy)
 			}
 		}
-	})
+	}
+	p.every(t.interval, p.copyAll)
 	p.every(t.interval, func() {
 		for _, h := range p.hosted() {
 			job("trim "+c.name(h.place), func(ctx context.Context) error { return k.Trim(ctx, h.Partition) })

@@ -19,6 +19,14 @@ func (p *Prover) Guard() bucket.Store {
 	return guard{p}
 }
 
+// MayWrite returns the error that Guard would give a write. It is for a pointer that moves without one.
+func (p *Prover) MayWrite(ctx context.Context) error {
+	if p.o.Address == "" {
+		return nil
+	}
+	return p.awaitProof(ctx)
+}
+
 // refusal returns why the broker must not write, and a channel that is closed when this can have changed.
 func (p *Prover) refusal() (<-chan struct{}, error) {
 	p.mu.Lock()

@@ -45,6 +45,11 @@ func (t *term) adopt(ctx context.Context, v view) error {
 	case m.Stamp.Generation > t.owner().Generation:
 		return tier.ErrTakenOver
 	}
+	if t.o.Proved != nil { // a copy of the store can have a manifest that the cluster has deleted since
+		if err := t.o.Proved(ctx); err != nil {
+			return err
+		}
+	}
 	move := t.o.Controller.MoveTier
 	if continues, err := t.p.Continues(v.at.Adopt(m)); err != nil {
 		return err

@@ -30,6 +30,8 @@ type Options struct {
 	Bucket      bucket.Store
 	ReadOnly    bool // this broker must not change the bucket, whatever the metadata says
 	Policy      func(*metadata.Image, *metadata.Topic) Policy
+	// Proved returns nil if Bucket is known to be the cluster's store. It can be nil.
+	Proved func(context.Context) error
 	// Throttle waits until so many bytes may be uploaded. It can be nil.
 	Throttle func(ctx context.Context, bytes int) error
 	Rest     func()        // leaves the processor to requests for a moment; can be nil

@@ -105,6 +105,18 @@ func TestOldPointerAdoptsTheBucket(t *testing.T) {
 	}
 }
 
+func TestUnprovedStoreIsNotAdopted(t *testing.T) {
+	l := filled(t)
+	old := l.p.Tier()
+	l.write(9)
+	l.want(0, 39, 39)
+	l.o.Proved = func(context.Context) error { return errDown }
+	l.restartWith(old)
+	if err := l.settle(); !errors.Is(err, errDown) || l.p.Tier().Stamp != old.Stamp {
+		t.Errorf("the error is %v, and the pointer %+v", err, l.p.Tier())
+	}
+}
+
 // An old copy of the disk has taken writes in the same leader epoch, before it saw the bucket.
 func TestBucketWinsOverFork(t *testing.T) {
 	l := filled(t)
