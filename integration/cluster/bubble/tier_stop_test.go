@@ -4,6 +4,7 @@ package bubble
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -88,7 +89,6 @@ func TestRecoverAfterCleanStopLosesNothing(t *testing.T) {
 	}
 }
 
-// The partitions of "sole" get no other leader, and take records until their broker has left.
 func TestCleanStopUploadsWhatArrivesMeanwhile(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		old := idleHeir(newJoinable(t), 3)
@@ -115,6 +115,28 @@ func TestCleanStopUploadsWhatArrivesMeanwhile(t *testing.T) {
 		h.begin(1)
 		h.check()
 		h.wantOffset("kept", 1)
+	})
+}
+
+// The partitions of "sole" get no other leader. The store works only when their broker has left.
+func TestLastLeaderUploadsAfterItHasLeft(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		old := idleHeir(newJoinable(t), 3)
+		old.write("", "sole", 0, 1, 2)
+		old.objects.Before(func(_ context.Context, c buckettest.Call) error {
+			if c.Op == buckettest.Put && old.image().Active(1) {
+				return errors.New("the store is down")
+			}
+			return nil
+		})
+		for i := range 3 {
+			old.stopTogether(i)
+		}
+
+		h := old.next()
+		h.recover("", true)
+		h.begin(1)
+		h.check()
 	})
 }
 
