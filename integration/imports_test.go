@@ -230,7 +230,7 @@ var allowed = map[string][]string{
 	"compat/console/cluster": {"integration/process"}, // it starts the brokers for the tests in a browser
 
 	// sim runs several brokers in one goroutine. So it connects the parts of a broker itself, like the package broker.
-	"integration/sim": {"internal/bucket/buckettest", "internal/tier", "internal/tier/estate", "internal/tier/identity", "internal/tier/keeper", "internal/tier/reader", "broker/api", "broker/balance", "broker/cluster/member", "broker/config", "broker/fetcher", "broker/inventory", "broker/replica", "broker/throttle", "controller", "controller/liveness", "controller/metadata", "controller/store", "internal/sickness", "logstore", "logstore/vfs", "protocol", "protocol/batch"},
+	"integration/sim": {"internal/bucket", "internal/bucket/buckettest", "internal/tier", "internal/tier/estate", "internal/tier/identity", "internal/tier/keeper", "internal/tier/reader", "broker/api", "broker/balance", "broker/cluster/member", "broker/config", "broker/fetcher", "broker/inventory", "broker/replica", "broker/throttle", "controller", "controller/liveness", "controller/metadata", "controller/store", "internal/sickness", "logstore", "logstore/vfs", "protocol", "protocol/batch"},
 
 	// kafkatest runs a broker inside the tests of Blumfeld's users. So it configures the package broker, like cli.
 	// The metadata is in the store in memory: users of kafkatest must not need etcd.
@@ -242,7 +242,7 @@ var allowed = map[string][]string{
 	"integration/cluster": {"integration/members", "integration/process", "logstore/vfs", "protocol/batch"},
 
 	// bubble configures the package broker, like cli, with a network, a store and disks in memory.
-	"integration/cluster/bubble": {"broker", "broker/config", "broker/network", "controller/store", "integration/cluster", "integration/memnet", "logstore/vfs"},
+	"integration/cluster/bubble": {"internal/bucket", "broker", "broker/config", "broker/network", "controller/store", "integration/cluster", "integration/memnet", "logstore/vfs"},
 	"integration/commands":       {},
 
 	// reset empties the store and the directories, and keeps the sockets for the next node.

@@ -150,7 +150,9 @@ func actions() []action {
 			pick: func(p *plan) bool { return !p.storeDown && p.one(p.members) }},
 		// All nodes stop cleanly, at the same time, and start again.
 		{usage: "stop-uploaded", weight: 2, tiered: true, do: func(w *world, _ string, _ []*node) error { return w.stopUploaded() },
-			pick: func(p *plan) bool { return len(p.down)+len(p.faulty)+len(p.old)+p.harmed == 0 && !p.storeDown && !p.due }},
+			pick: func(p *plan) bool {
+				return len(p.down)+len(p.faulty)+len(p.old)+p.harmed == 0 && !p.storeDown && !p.due
+			}},
 		// All nodes lose their disks, and this one takes the bucket over.
 		{usage: "lose-all NODE", weight: 2, tiered: true, do: each((*world).loseAll),
 			pick: func(p *plan) bool { return p.one(p.controllers()) && set(&p.due, true) }},
