@@ -79,7 +79,7 @@ func (t Tier) AddFindings(v *verdict.Verdict, sees Sees) {
 	if s.Deleting {
 		failures{t.me(), s.Err, s.Failing}.report(v, "deletions in the bucket fail on", garbageStays)
 	} else if s.Err != nil {
-		failures{t.me(), s.Err, s.Failing}.report(v, "snapshots in the bucket fail on", "A recovery would get old metadata and offsets.")
+		failures{t.me(), s.Err, s.Failing}.report(v, "snapshots or deletions in the bucket fail on", "A recovery would get old metadata and offsets.")
 	}
 	checkOwner(v, s.TakenOver)
 	noteUnknown(v, s.Unknown)
