@@ -173,3 +173,26 @@ func TestSwitchOffAndOn(t *testing.T) {
 	l.write(3)
 	l.want(30, 33, 34)
 }
+
+// The user mounts the share over the leader's own folder, and has copied that too early.
+func TestLateProofsDeleteNothingThatTheStoreLacks(t *testing.T) {
+	l := newLeader(t)
+	prove := func(s tier.Standing) {
+		id := l.o.Controller.Image().TierIdentity()
+		_, err := l.o.Controller.ProveTier(t.Context(), id, id, tier.Proof{Standing: s, Store: id.Store})
+		l.must(err)
+	}
+	prove(tier.Asking)
+	l.write(7)
+	l.want(0, 0, 7)
+	key := l.folder.Key(l.p.Tier().Stamp, tier.KindManifest)
+	manifest, _ := l.bucket.Object(key)
+	l.bucket.Remove(key)
+	prove(tier.Shares)
+	if l.settle() == nil {
+		t.Error("the status has no error")
+	}
+	l.wantOffsets(0, 0, 7)
+	l.bucket.Set(key, manifest)
+	l.want(0, 6, 7)
+}

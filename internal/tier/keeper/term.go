@@ -15,12 +15,13 @@ import (
 // term is one leader epoch of a partition.
 type term struct {
 	*Keeper
-	p       *replica.Partition
-	epoch   int32
-	cluster string
-	folder  tier.Folder
-	adopted atomic.Bool               // the bucket has no newer records than the pointer
-	rest    atomic.Pointer[tier.Span] // the part of a segment after the pointer; to measure it wakes the log
+	p        *replica.Partition
+	epoch    int32
+	cluster  string
+	folder   tier.Folder
+	adopted  atomic.Bool               // the bucket has no newer records than the pointer
+	unproved atomic.Bool               // a replica has lacked its proof since `adopted` was set
+	rest     atomic.Pointer[tier.Span] // the part of a segment after the pointer; to measure it wakes the log
 
 	// Only Copy uses these.
 	uploadedAt time.Time

@@ -69,11 +69,20 @@ func (t *term) trim(ctx context.Context) error {
 	return t.noteCold(ctx, v, start)
 }
 
-// shared reports whether each broker that can lead the partition would find its uploads.
+// shared reports whether each broker that can lead the partition would find its uploads. After a time without all proofs, Copy must first
+// compare the pointer with the bucket again: the brokers may have agreed on a store that lacks the uploads of this term.
 func (t *term) shared() bool {
 	image := t.o.Controller.Image()
 	topic, ok := image.TopicByID(t.p.TopicID())
-	return ok && int(t.p.ID()) < len(topic.Partitions) && len(image.TierUnproved(topic.Partitions[t.p.ID()].Replicas)) == 0
+	if !ok || int(t.p.ID()) >= len(topic.Partitions) || len(image.TierUnproved(topic.Partitions[t.p.ID()].Replicas)) > 0 {
+		t.unproved.Store(true)
+		return false
+	}
+	if t.unproved.Load() {
+		t.adopted.Store(false)
+		t.unproved.Store(false)
+	}
+	return t.adopted.Load()
 }
 
 // noteCold records the times of the records that have left the disk.
