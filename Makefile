@@ -96,8 +96,8 @@ platforms: ## vet and compile for macOS and Linux on arm64
 compat: ## test with real clients; QUICK=1 skips slow cases, BROKERS=3 starts a cluster, CLIENTS="kcat …" runs only these clients, COMPAT_ADDR=host:port tests a running broker
 	go run ./compat $(CLIENTS)
 
-bench: ## compare with Apache Kafka and write docs/performance.csv, with the tables and the chart that come from it; ROWS=groups,start-up measures only these rows; needs java, mvn, python3 and about 100 minutes
-	go run ./integration/bench -rows "$(ROWS)" -report docs/performance.md -readme README.md
+bench: ## compare with Apache Kafka and write docs/reference/performance.csv, with the tables and the chart that come from it; ROWS=groups,start-up measures only these rows; needs java, mvn, python3 and about 100 minutes
+	go run ./integration/bench -rows "$(ROWS)" -report docs/reference/performance.md -readme README.md
 
 scale: ## measure memory, open files, start and stop of a broker with PARTITIONS=10000, and its memory after IDLE=3m; NODES=3 stops one of three nodes; BESIDE=file measures another program too; needs Linux
 	go test -tags system ./integration/node -count=1 -timeout 45m -v -run '^TestMany$(if $(filter 3,$(NODES)),Replicas,Partitions)$$' -partitions $(PARTITIONS) -replicas $(PARTITIONS) -idle $(IDLE) -beside '$(abspath $(BESIDE))'

@@ -2,11 +2,11 @@ package cli
 
 import "strings"
 
-// The names of the environment variables, as other container images have them. Their comments are the text of docs/commands.md.
+// The names of the environment variables, as other container images have them. Their comments are the text of docs/reference/commands.md.
 const (
 	// With `--container`: a broker property, as in the image `apache/kafka`. `KAFKA_NUM_PARTITIONS` is `num.partitions`. Two underscores
 	// stand for an underscore, three for a dash. A name that is no property is ignored, with a warning if it looks misspelled.
-	// Bitnami's `KAFKA_CFG_*` and the [variables of other images](container.md#variables) also work.
+	// Bitnami's `KAFKA_CFG_*` and the [variables of other images](../start/container.md#variables) also work.
 	propertyPrefix = "KAFKA_"
 	// Topics to create at the start, like `--topic`. It also works without `--container`.
 	topicsVariable = "KAFKA_CREATE_TOPICS"

@@ -13,7 +13,7 @@ const (
 	zooKeeperKey = "zookeeper.connect"
 	// withoutZooKeeper tells how the nodes of a cluster find each other.
 	withoutZooKeeper = "for a cluster, give each node its own node.id, a listener CONTROLLER://:9093, and the same list " +
-		"controller.quorum.voters=1@host1:9093,2@host2:9093,3@host3:9093 (docs/cluster.md)"
+		"controller.quorum.voters=1@host1:9093,2@host2:9093,3@host3:9093 (docs/operations/cluster.md)"
 )
 
 // checkZooKeeper looks at a node that expects to find the other nodes through ZooKeeper. It finds none, and is a cluster of its own. A node

@@ -15,7 +15,7 @@ var (
 	markdownLink    = regexp.MustCompile(`\]\(([^)\s]+)\)|\b(?:src|srcset)="([^"]+)"`)
 	markdownHeading = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	notInAnchor     = regexp.MustCompile(`[^\pL\pN _-]`)
-	pageInText      = regexp.MustCompile(`docs/[\w-]+\.(?:md|csv|svg)(?:#[\w-]+)?`)
+	pageInText      = regexp.MustCompile(`docs/[\w/-]+\.(?:md|csv|svg)(?:#[\w-]+)?`)
 )
 
 // Each relative link in a Markdown file, and each mention of a page in any other file, leads to a file and a heading that exist.
@@ -52,23 +52,27 @@ func TestLinksResolve(t *testing.T) {
 	}
 }
 
-// README ends with a table that lists each page under a task.
-func TestReadmeListsAllPages(t *testing.T) {
+// A page that has moved stays only because released programs or alerts name its path.
+func TestIndexListsAllPages(t *testing.T) {
+	const index = "docs/README.md"
 	repository := os.DirFS("..")
-	readme, err := fs.ReadFile(repository, "README.md")
+	text, err := fs.ReadFile(repository, index)
 	if err != nil {
 		t.Fatal(err)
 	}
-	paragraphs := strings.Split(strings.TrimSpace(string(readme)), "\n\n")
-	listed := linkTargets("README.md", paragraphs[len(paragraphs)-1])
-	pages, err := fs.Glob(repository, "docs/*.md")
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("found %d pages, error: %v", len(pages), err)
-	}
-	for _, page := range pages {
-		if !slices.Contains(listed, page) {
-			t.Errorf("the table at the end of README.md does not list %s", page)
+	listed := append(linkTargets(index, string(text)), index)
+	err = fs.WalkDir(repository, "docs", func(page string, _ fs.DirEntry, err error) error {
+		if err != nil || path.Ext(page) != ".md" || slices.Contains(listed, page) {
+			return err
 		}
+		text, err := fs.ReadFile(repository, page)
+		if !strings.HasPrefix(string(text), "This page has moved to") {
+			t.Errorf("%s does not list %s", index, page)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 

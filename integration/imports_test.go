@@ -314,7 +314,7 @@ var allowedInTests = map[string][]string{
 
 	"broker/registry/journal": {"controller/store"},
 
-	"cli":                  {"integration/script"},                                                                                                                                    // a test holds docs/commands.md
+	"cli":                  {"integration/script"},                                                                                                                                    // a test holds docs/reference/commands.md
 	"broker":               {"broker/kafkadir", "broker/share", "integration/memnet", "integration/process", "integration/rawclient", "protocol", "protocol/batch", "security/certs"}, // process.FreePort finds ports for brokers that fail to start
 	"broker/door":          {"security/jaas"},
 	"broker/cluster":       {"controller/store/storetest", "integration/process"},
@@ -356,8 +356,8 @@ var allowedInTests = map[string][]string{
 	"integration/cluster":       {"broker/peer", "integration/namespace", "integration/workload", "security/certs"},
 	"logstore":                  {"integration/script"},
 
-	"broker/config":  {"integration/script"}, // a test holds docs/properties.md
-	"broker/metrics": {"integration/script"}, // a test holds docs/metrics.md
+	"broker/config":  {"integration/script"}, // a test holds docs/reference/properties.md
+	"broker/metrics": {"integration/script"}, // a test holds docs/reference/metrics.md
 
 	"integration/cluster/bubble": {"security/sasl", "internal/mirror/fence", "internal/mirror/source", "security/acl", "internal/mirror", "admin", "broker/api", "cli", "cli/call", "cli/terminal", "internal/fault", "broker/health", "broker/join", "broker/peer", "controller/metadata", "integration/members", "integration/rawclient", "internal/atomicfile", "internal/private", "broker/replica", "internal/listoffsets", "internal/tier", "internal/verdict", "internal/verdict/survey", "internal/version", "protocol", "protocol/batch", "security/certs"},
 	"integration/secure":         {"broker/console", "integration/cluster", "integration/cluster/bubble", "integration/rawclient", "protocol", "security/certs"},

@@ -124,7 +124,7 @@
 // Callers that need a sync of the manifest, of the directory or of meta.properties share it or take turns; nobody else waits for them. A
 // commit may run under Log.flushMu or Log.wakeMu, and takes neither these nor Log.mu.
 //
-// # Tests of the promises in docs/durability.md
+// # Tests of the promises in docs/reference/durability.md
 //
 //   - A power failure loses no flushed record, and only whole batches at the end; flush.messages and flush.ms hold: TestHistories cuts the
 //     power at any moment, and the disk keeps only some of the unflushed writes. Writers share an fsync: TestGroupCommit.

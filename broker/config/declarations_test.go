@@ -139,7 +139,7 @@ func readIdentifiers(t *testing.T) map[string]bool {
 	return read
 }
 
-// The broker and docs/properties.md tell users that a key has an effect unless its declaration has noEffect.
+// The broker and docs/reference/properties.md tell users that a key has an effect unless its declaration has noEffect.
 func TestKeysWithAnEffectAreRead(t *testing.T) {
 	all, read := sourceDeclarations(t), readIdentifiers(t)
 	for _, d := range all {

@@ -33,7 +33,7 @@
 //
 // A key with an effect has an exported identifier. All other keys have the trait noEffect, and no other package can read them. The
 // broker accepts them, but logs a warning. A test fails if no code reads an exported key, or if code reads a key by its name.
-// docs/properties.md is generated from the declarations.
+// docs/reference/properties.md is generated from the declarations.
 //
 // quickstart.go lists the settings in which a broker without configuration differs from
 // Kafka's defaults.

@@ -30,7 +30,7 @@ func CheckNotKafka(v config.Values) error {
 	for _, dir := range v.LogDirs() {
 		if kafkadir.HasZooKeeper(os.DirFS(dir)) {
 			return fmt.Errorf("%s belongs to Apache Kafka with ZooKeeper, whose files cannot be imported: "+
-				"choose an empty directory, and copy the records with MirrorMaker (docs/migration.md)", dir)
+				"choose an empty directory, and copy the records with MirrorMaker (docs/guides/migration.md)", dir)
 		}
 	}
 	is, err := kafkadir.HasMetadata(os.DirFS(v.MetadataDir()))

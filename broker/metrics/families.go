@@ -11,7 +11,7 @@ import (
 
 const prefix = "blumfeld_"
 
-// family declares a metric. `read` adds a series for each combination of labels. docs/metrics.md is generated from the families.
+// family declares a metric. `read` adds a series for each combination of labels. docs/reference/metrics.md is generated from the families.
 type family struct {
 	kind       kind
 	name, help string

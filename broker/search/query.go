@@ -38,7 +38,7 @@ type Query struct {
 	// the field.
 	Field string
 	// Where is a condition on the fields of JSON values, for example `total >= 40 and (plan = "pro" or tags != "trial")`. A query with
-	// Where has no Text and no Field. docs/console.md explains the operators.
+	// Where has no Text and no Field. docs/guides/console.md explains the operators.
 	Where string
 	// Schemas lets the search also see keys and values with a schema as JSON. It can be nil.
 	Schemas Schemas

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Code is an exit code. The comments are the text of docs/commands.md.
+// Code is an exit code. The comments are the text of docs/reference/commands.md.
 type Code int
 
 const (

@@ -13,6 +13,6 @@ func noteSecrets(ctx context.Context, c *call.Call, a *admin.Client, id int32) {
 	users, _ := a.Users(ctx) // a note is no reason to fail
 	if slices.ContainsFunc(users, func(u admin.User) bool { return u.Name == "admin" }) {
 		c.Notef("With --secure, broker %d has the password of admin and the key that clients trust. If it runs at its removal, it deletes both, and "+
-			"with them its client.properties.\nOtherwise erase its disk, or replace both: see docs/join.md.\n", id)
+			"with them its client.properties.\nOtherwise erase its disk, or replace both: see docs/operations/join.md.\n", id)
 	}
 }

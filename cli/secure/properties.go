@@ -76,7 +76,7 @@ func checkAlone(p config.Properties) error {
 		}
 	}
 	if v, _, _ := config.Parse(quorum); v.ListsControllers() {
-		return errors.New("--secure is for a single node or for --join, but these properties list controllers: see docs/security.md")
+		return errors.New("--secure is for a single node or for --join, but these properties list controllers: see docs/operations/security.md")
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ func CheckOpen(p config.Properties) error {
 	}
 	if lacksFlag(p) {
 		return errors.New("the listener " + protocol + " needs a certificate and users: add --secure, as on each node of a secure cluster, " +
-			"or set ssl.keystore.location and the other properties of docs/security.md")
+			"or set ssl.keystore.location and the other properties of docs/operations/security.md")
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-// Writes the screenshots of the documentation, in light and dark. docs/console.md and README.md show them.
+// Writes the screenshots of the documentation, in light and dark. docs/guides/console.md and README.md show them.
 import { writeFile } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
@@ -6,7 +6,7 @@ import { reloadUntil, startCluster } from './brokers.mjs'
 import { first, follow } from './pages.mjs'
 import { letCustomersIn, openShop } from './shop.mjs'
 
-const folder = fileURLToPath(new URL('../../docs/console/', import.meta.url))
+const folder = fileURLToPath(new URL('../../docs/guides/console/', import.meta.url))
 
 const size = { width: 1100, height: 700 }
 

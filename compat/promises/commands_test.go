@@ -50,7 +50,7 @@ func commands(t *testing.T, v version) facts {
 		}
 	}
 	visit("blumfeld")
-	for command := range listedCommands(readFile(t, v.source, "docs/commands.md")) {
+	for command := range listedCommands(reference(t, v, "commands.md")) {
 		if f["blumfeld "+command] == "" {
 			t.Errorf("the test does not find the command %q in the help of %s", command, v.binary)
 		}
@@ -58,7 +58,15 @@ func commands(t *testing.T, v version) facts {
 	return f
 }
 
-// listedCommands has the commands in a part of the generated page docs/commands.md.
+// reference returns a generated page. Up to format 5, the manual has no folders.
+func reference(t *testing.T, v version, page string) string {
+	if _, err := os.Stat(filepath.Join(v.source, "docs", "reference")); err == nil {
+		page = "reference/" + page
+	}
+	return readFile(t, v.source, "docs/"+page)
+}
+
+// listedCommands has the commands in a part of the generated page docs/reference/commands.md.
 func listedCommands(page string) facts {
 	return matches("(?m)^\\| `blumfeld ([a-z][a-z -]*[a-z])([ `])", page)
 }
@@ -238,7 +246,7 @@ func (n *nodes) play(f facts, script string, words ...string) {
 
 // commandJSON has the form of the output of the commands that need only one node.
 func commandJSON(t *testing.T, d *data) facts {
-	withJSON, _, _ := strings.Cut(readFile(t, commits["released"].source, "docs/commands.md"), "## Commands for one node")
+	withJSON, _, _ := strings.Cut(reference(t, commits["released"], "commands.md"), "## Commands for one node")
 	for command := range listedCommands(withJSON) {
 		if !strings.Contains(nodeScript+mirrorScript+faultScript+clusterScript+withoutNode4, " "+command) && !strings.Contains(profileScript, command) {
 			t.Errorf("no script has the command %q", command)

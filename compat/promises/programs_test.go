@@ -209,7 +209,7 @@ func metrics(t *testing.T, d *data) facts {
 
 // declaredMetrics also has the metrics that a healthy single node does not show. The page is generated from their declarations.
 func declaredMetrics(t *testing.T, v version) facts {
-	return matches("(?m)^\\| `(blumfeld_\\w+)` \\| (\\w+ \\|[^|]*)", readFile(t, v.source, "docs/metrics.md"))
+	return matches("(?m)^\\| `(blumfeld_\\w+)` \\| (\\w+ \\|[^|]*)", reference(t, v, "metrics.md"))
 }
 
 // testPackages has the names and the public declarations of the packages for Python, JavaScript and Java.

@@ -19,7 +19,7 @@ const (
 	// Format3: the key of a transactional id contains the number of its partition of __transaction_state. Programs of this level do not
 	// announce themselves; see Node.
 	Format3 int16 = 3
-	// Format4: see docs/updates.md.
+	// Format4: see docs/operations/updates.md.
 	Format4 int16 = 4
 	// Format5: only the manifest of a log directory says which logs it has, and what they have lost.
 	Format5 int16 = 5

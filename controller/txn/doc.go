@@ -114,7 +114,7 @@
 // comes earlier and replaces the record of the completion. So AddPartitionsToTxn does not wait for the record of the completion
 // either.
 //
-// Under load many ids share a batch. A single producer waits for two fsyncs in each transaction. docs/performance.csv has the figures
+// Under load many ids share a batch. A single producer waits for two fsyncs in each transaction. docs/reference/performance.csv has the figures
 // of BenchmarkTransactionInEtcd.
 //
 // Each write has the whole record: up to 40 bytes, 1 to 3 bytes for each partition, and the names of the topics. So if a producer
@@ -132,5 +132,5 @@
 //
 // # Differences from Kafka
 //
-// docs/departures.md lists them. Two-phase commit (KIP-939) is not implemented, because Kafka 4.4.0 has no request version for it.
+// docs/reference/departures.md lists them. Two-phase commit (KIP-939) is not implemented, because Kafka 4.4.0 has no request version for it.
 package txn

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus; see docs/monitoring.md#alerts. All nodes of a cluster must have the same label `job`.
+# Alert rules for Prometheus; see docs/operations/monitoring.md#alerts. All nodes of a cluster must have the same label `job`.
 groups:
   - name: blumfeld-nodes
     rules:

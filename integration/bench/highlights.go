@@ -12,7 +12,7 @@ type chapter struct {
 	highlights []highlight
 }
 
-// chapters are the lines of the table and the chart in docs/performance.md. A row in which Blumfeld is behind belongs here.
+// chapters are the lines of the table and the chart in docs/reference/performance.md. A row in which Blumfeld is behind belongs here.
 var chapters = []chapter{
 	{"Start and memory", []highlight{
 		{name: "start-up", unit: "ms", headline: true,

@@ -40,7 +40,7 @@ func version(ctx context.Context) string {
 		return day
 	}
 	changes, err := exec.CommandContext(ctx, "git", "status", "--porcelain", "--untracked-files=no", "--",
-		":/", ":(top,exclude)README.md", ":(top,exclude)docs/performance.*").Output()
+		":/", ":(top,exclude)README.md", ":(top,exclude)docs/reference/performance.*").Output()
 	text := day + " " + strings.TrimSpace(string(commit))
 	if err != nil || len(changes) > 0 {
 		text += " and changes"

@@ -9,7 +9,7 @@
 //	go run ./integration/bench [-rows groups,start-up] [-pairs 3] [-within 90m] [-report FILE] [-readme FILE]
 //
 // -rows chooses the rows. -pairs is how often each row runs on both brokers. -within is the time limit for all rows
-// together. -report names the page for the highlights, usually docs/performance.md. All figures go into the .csv file of the same name,
+// together. -report names the page for the highlights, usually docs/reference/performance.md. All figures go into the .csv file of the same name,
 // and the chart into the .svg file. -readme names the page for the headlines, usually README.md. In both pages, only the text between two
 // markers changes (section.go). A run of some rows updates these rows and keeps the other rows. The bench refuses to mix figures of two
 // machines. -render draws the tables and the chart again from the CSV file, for example after a change of highlights.go.
@@ -77,7 +77,7 @@ func main() {
 	flag.StringVar(&o.rows, "rows", "", "measure only these rows: names of sets or parts of row names, separated by commas. Sets: "+strings.Join(sets(rows()), ", "))
 	flag.DurationVar(&o.within, "within", 120*time.Minute, "time limit for all rows; rows that do not end in time keep their old figures")
 	flag.StringVar(&o.profiles, "profiles", "", "measure nothing: write a CPU profile of Blumfeld for each row into this directory")
-	flag.StringVar(&o.report, "report", "", "write the highlights between the markers of this file, usually docs/performance.md, and beside it all figures (.csv) and the chart (.svg)")
+	flag.StringVar(&o.report, "report", "", "write the highlights between the markers of this file, usually docs/reference/performance.md, and beside it all figures (.csv) and the chart (.svg)")
 	flag.StringVar(&o.readme, "readme", "", "write the headlines between the markers of this file, usually README.md")
 	flag.BoolVar(&o.render, "render", false, "measure nothing: draw the tables and the chart again from the CSV file of -report")
 	flag.Parse()

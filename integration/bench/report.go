@@ -44,7 +44,7 @@ func (o options) write(r results) (err error) {
 	return err
 }
 
-// page returns the section of docs/performance.md.
+// page returns the section of docs/reference/performance.md.
 func (r results) page(list []chapter) string {
 	var b strings.Builder
 	writeHead(&b, []string{"", blumfeld, r.kafkaName(), "ratio (range)", "Blumfeld is"})

@@ -68,11 +68,11 @@ func TestChart(t *testing.T) {
 	}
 }
 
-// Drawing copies of the pages and the chart from docs/performance.csv changes nothing.
+// Drawing copies of the pages and the chart from docs/reference/performance.csv changes nothing.
 func TestFilesAgree(t *testing.T) {
 	dir := t.TempDir()
 	texts := make(map[string]string)
-	for _, file := range []string{"README.md", "docs/performance.md", "docs/performance.csv", "docs/performance.svg"} {
+	for _, file := range []string{"README.md", "docs/reference/performance.md", "docs/reference/performance.csv", "docs/reference/performance.svg"} {
 		text, err := os.ReadFile(filepath.Join("../..", file))
 		if err == nil {
 			err = os.WriteFile(filepath.Join(dir, filepath.Base(file)), text, 0o644)
@@ -89,14 +89,14 @@ func TestFilesAgree(t *testing.T) {
 		if drawn, err := os.ReadFile(filepath.Join(dir, filepath.Base(file))); err != nil {
 			t.Error(err)
 		} else if string(drawn) != text {
-			t.Errorf("%s is out of date; write it again: go run ./integration/bench -render -report docs/performance.md -readme README.md", file)
+			t.Errorf("%s is out of date; write it again: go run ./integration/bench -render -report docs/reference/performance.md -readme README.md", file)
 		}
 	}
 }
 
 // Each highlight has a figure, and the selection hides no row in which Blumfeld is behind.
 func TestHighlights(t *testing.T) {
-	r, err := readResults("../../docs/performance.csv")
+	r, err := readResults("../../docs/reference/performance.csv")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// results are the contents of docs/performance.csv. The tables and the chart are drawn from nothing else.
+// results are the contents of docs/reference/performance.csv. The tables and the chart are drawn from nothing else.
 type results struct {
 	machine string  // the machine that measured all entries of the bench
 	run     string  // describes the last run of all rows, if there was one

@@ -65,9 +65,9 @@ func scramLogin(user string) sasl.Mechanism {
 	return scram.Auth{User: user, Pass: user + "-secret"}.AsSha512Mechanism()
 }
 
-// documentedSteps returns the properties of each rolling restart in docs/security.md.
+// documentedSteps returns the properties of each rolling restart in docs/operations/security.md.
 func documentedSteps(t *testing.T) (steps []string) {
-	page, err := os.ReadFile("../../docs/security.md")
+	page, err := os.ReadFile("../../docs/operations/security.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +81,7 @@ func documentedSteps(t *testing.T) (steps []string) {
 	return steps
 }
 
-// TestSecureRunningCluster follows docs/security.md while a client writes.
+// TestSecureRunningCluster follows docs/operations/security.md while a client writes.
 func TestSecureRunningCluster(t *testing.T) {
 	t.Parallel()
 	c, steps := newNodes(t), documentedSteps(t)

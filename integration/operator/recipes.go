@@ -91,7 +91,7 @@ func (w *world) rebuild(first *node, command ...string) error {
 	if _, err := w.runOn(first, w.asOwner(first, command...)...); err != nil {
 		w.fail(fmt.Errorf("law (d): the metadata is lost, and %s fails: %w", command[0], err))
 	}
-	if command[0] == "restore" && w.passwordLost { // docs/backup.md
+	if command[0] == "restore" && w.passwordLost { // docs/operations/recovery/backup.md
 		w.must(os.RemoveAll(first.path(login)))
 	}
 	w.gather(first)

@@ -27,7 +27,7 @@ type Diagnosis struct {
 
 // Finding is one thing that an application does. Its texts contain those of clients.
 type Finding struct {
-	Kind            string `json:"kind"` // docs/doctor.md lists the kinds
+	Kind            string `json:"kind"` // docs/guides/doctor.md lists the kinds
 	Probably        bool   `json:"probably"`
 	Text            string `json:"text"`
 	Evidence        string `json:"evidence"`

@@ -13,7 +13,7 @@ import (
 // Kind is what happens.
 type Kind string
 
-// The kinds; see docs/faults.md.
+// The kinds; see docs/guides/faults.md.
 const (
 	LoseAck   Kind = "lose-ack"
 	InDoubt   Kind = "in-doubt"

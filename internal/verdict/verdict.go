@@ -22,7 +22,7 @@ func (v Verdict) Well() bool { return len(v.Problems) == 0 }
 
 // Finding is one kind of trouble, with all that has it.
 type Finding struct {
-	Kind     string    `json:"kind"` // for programs; docs/monitoring.md lists the kinds
+	Kind     string    `json:"kind"` // for programs; docs/operations/monitoring.md lists the kinds
 	Text     string    `json:"text"`
 	Subjects []string  `json:"subjects"`
 	Remedy   string    `json:"remedy"`

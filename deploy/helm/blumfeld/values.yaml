@@ -1,4 +1,4 @@
-# See docs/kubernetes.md. A change of `replicas`, `newCluster` or `stopped` restarts no pod.
+# See docs/operations/kubernetes.md. A change of `replicas`, `newCluster` or `stopped` restarts no pod.
 
 # Required: the name and tag under which you have pushed the result of `make image`.
 image: ""
@@ -28,7 +28,7 @@ storage:
   size: 10Gi
   className: "" # the default class
 
-# Tiered storage; see docs/object-stores.md.
+# Tiered storage; see docs/operations/object-stores.md.
 tier:
   url: "" # s3://BUCKET/PREFIX, or file:///FOLDER on one of `volumes` that all pods share
   secret: "" # with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; web identity needs `serviceAccountName` instead

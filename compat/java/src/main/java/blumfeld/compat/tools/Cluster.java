@@ -127,7 +127,7 @@ class Cluster {
                 """, Commands.run(FeatureCommand::main, "upgrade", "--release-version", "4.4").ok());
     }
 
-    /** Runs the command of docs/updates.md. A new cluster already has these levels. */
+    /** Runs the command of docs/operations/updates.md. A new cluster already has these levels. */
     @Test
     void allowAllKindsOfGroups() throws Exception {
         Shape.same("""
