@@ -64,7 +64,7 @@ func (c *nodes) replaceArgs(old, text string, indexes ...int) {
 	}
 }
 
-// TestLostMajority follows the steps of docs/operations/recovery/README.md. The survivor has missed records and an election. One other node returns with its
+// TestLostMajority follows the steps of docs/operations/recovery/quorum.md. The survivor has missed records and an election. One other node returns with its
 // disk, and one is lost for good.
 func TestLostMajority(t *testing.T) {
 	t.Parallel()

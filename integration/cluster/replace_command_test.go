@@ -4,7 +4,7 @@ package cluster
 
 import "testing"
 
-// TestControllerReplacedByCommands follows the steps of docs/operations/recovery/controllers.md.
+// TestControllerReplacedByCommands follows the steps of docs/operations/recovery/quorum.md.
 func TestControllerReplacedByCommands(t *testing.T) {
 	t.Parallel()
 	c := newNodes(t)
