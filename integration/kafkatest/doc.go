@@ -16,4 +16,19 @@
 // The package owns the life of a broker in a test. It does not know how a broker works: it configures the package broker,
 // like package cli does. The records are in files, in t.TempDir(). The metadata is only in memory, because no test needs
 // it after the end of the broker. So modules that use this package do not need etcd.
+//
+// # Publishing
+//
+// The module's path is no public address, so users need a clone; see docs/guides/testing.md. To publish the module, change
+// its path to the address of the repository, and tag that commit with a version:
+//
+//	new=example.com/owner/blumfeld
+//	go mod edit -module=$new
+//	git grep -lz blumfeld/ '*.go' integration/dist/compile compat/testing/run docs/guides/testing.md |
+//		xargs -0 perl -pi -e "s{(\"|-X )blumfeld/(?=[\w/]*\w[\".])}{\$1$new/}g"
+//	gofmt -w .
+//
+// The pattern spares the prefix in package join, which nodes exchange. Also give the new path to the go build in
+// integration/process, and let compat/promises compare packages without the module's path. Users then need only `go get`,
+// and those of a clone must change their imports.
 package kafkatest
