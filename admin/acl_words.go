@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/internal/sorts"
 	"blumfeld/security/acl"
 )
 
@@ -110,7 +109,7 @@ func (g Grant) ACLs() (bindings []acl.Binding, err error) {
 			return nil, fmt.Errorf("a %s needs no right on a %s", g.Operations, Word(b.Type))
 		}
 	}
-	sorts.By(bindings, acl.Binding.Compare)
+	slices.SortFunc(bindings, acl.Binding.Compare)
 	return slices.Compact(bindings), nil
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/internal/sorts"
 	"blumfeld/security/acl"
 )
 
@@ -43,7 +42,7 @@ func readACLs(out *kmsg.DescribeACLsResponse) (found []acl.Binding, err error) {
 			})
 		}
 	}
-	sorts.By(found, acl.Binding.Compare)
+	slices.SortFunc(found, acl.Binding.Compare)
 	return found, refused(out.ErrorCode, out.ErrorMessage)
 }
 

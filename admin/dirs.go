@@ -3,11 +3,10 @@ package admin
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"blumfeld/internal/sorts"
 )
 
 // Dir is a log directory of a broker.
@@ -48,7 +47,7 @@ func (c *Client) Dirs(ctx context.Context) (dirs []Dir) {
 			dirs = append(dirs, d)
 		}
 	}
-	sorts.By(dirs, func(a, b Dir) int { return cmp.Or(cmp.Compare(a.Broker, b.Broker), cmp.Compare(a.Path, b.Path)) })
+	slices.SortFunc(dirs, func(a, b Dir) int { return cmp.Or(cmp.Compare(a.Broker, b.Broker), cmp.Compare(a.Path, b.Path)) })
 	return dirs
 }
 

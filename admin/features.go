@@ -3,10 +3,9 @@ package admin
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"blumfeld/internal/sorts"
 )
 
 // Feature is a feature of the cluster (KIP-584).
@@ -31,7 +30,7 @@ func (c *Client) Features(ctx context.Context) ([]Feature, error) {
 	for _, f := range out.SupportedFeatures {
 		features = append(features, Feature{f.Name, levels[f.Name], f.MinVersion, f.MaxVersion})
 	}
-	sorts.By(features, func(a, b Feature) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(features, func(a, b Feature) int { return cmp.Compare(a.Name, b.Name) })
 	return features, refused(out.ErrorCode, nil)
 }
 

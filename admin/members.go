@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"blumfeld/internal/sorts"
 )
 
 // Member is a running client of a group.
@@ -49,7 +47,7 @@ func (c *Client) AddMembers(ctx context.Context, groups []*Group) {
 	c.addShareConsumers(ctx, groups)
 	c.addStreamsMembers(ctx, groups)
 	for _, g := range groups {
-		sorts.By(g.Members, func(a, b Member) int {
+		slices.SortFunc(g.Members, func(a, b Member) int {
 			return cmp.Or(strings.Compare(a.Client(), b.Client()), strings.Compare(a.ID, b.ID))
 		})
 	}

@@ -11,8 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"blumfeld/internal/sorts"
 )
 
 // Metadata is what one broker knows about the cluster.
@@ -136,7 +134,7 @@ func (c *Client) Metadata(ctx context.Context, names []string) (*Metadata, error
 	for _, b := range out.Brokers {
 		m.Brokers = append(m.Brokers, Broker{b.NodeID, b.Host, b.Port, text(b.Rack)})
 	}
-	sorts.By(m.Brokers, func(a, b Broker) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(m.Brokers, func(a, b Broker) int { return cmp.Compare(a.ID, b.ID) })
 	c.brokers = slices.Clone(m.Brokers)
 	if c.seed >= 0 && !slices.ContainsFunc(c.brokers, func(b Broker) bool { return b.ID == c.seed }) {
 		c.brokers = append(c.brokers, Broker{ID: c.seed})

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/internal/backoff"
-	"blumfeld/internal/sorts"
 )
 
 // Move gives a partition other replicas, or takes one replica to another log directory of its broker.
@@ -82,7 +81,7 @@ func (c *Client) Moves(ctx context.Context, dirs []Dir) (moves []Move, err error
 			moves = append(moves, NewDirMove(p, d, dirs))
 		}
 	}
-	sorts.StableBy(moves, func(a, b Move) int { return a.compare(b.Place) })
+	slices.SortStableFunc(moves, func(a, b Move) int { return a.compare(b.Place) })
 	return moves, refused(out.ErrorCode, out.ErrorMessage)
 }
 

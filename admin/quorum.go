@@ -6,12 +6,11 @@ import (
 	"crypto/rand"
 	"errors"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"blumfeld/internal/sorts"
 )
 
 // absence is how long a controller may go without a fetch. Kafka's controllers fetch twice a second.
@@ -78,7 +77,7 @@ func newQuorum(log kmsg.DescribeQuorumResponseTopicPartition, nodes []kmsg.Descr
 		}
 		q.Voters = append(q.Voters, voter)
 	}
-	sorts.By(q.Voters, func(a, b Voter) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(q.Voters, func(a, b Voter) int { return cmp.Compare(a.ID, b.ID) })
 	return q
 }
 

@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"blumfeld/internal/sorts"
 )
 
 // Default is the name in an Entity that stands for each user, client id or address without a quota of its own.
@@ -68,7 +66,7 @@ func readQuotas(out *kmsg.DescribeClientQuotasResponse) (quotas []Quota, err err
 		}
 		quotas = append(quotas, q)
 	}
-	sorts.By(quotas, func(a, b Quota) int { return cmp.Compare(a.Entity.String(), b.Entity.String()) })
+	slices.SortFunc(quotas, func(a, b Quota) int { return cmp.Compare(a.Entity.String(), b.Entity.String()) })
 	return quotas, refused(out.ErrorCode, out.ErrorMessage)
 }
 

@@ -8,8 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-
-	"blumfeld/internal/sorts"
 )
 
 // Reset says where a group shall continue, like kafka-consumer-groups --reset-offsets.
@@ -92,7 +90,7 @@ func (c *Client) ResetOffsets(ctx context.Context, g *Group, jumps []Jump) error
 	}
 	results, err := c.setOffsets(ctx, g, offsets)
 	failed := 0
-	for _, at := range sorts.Collect(maps.Keys(results), Place.compare) {
+	for _, at := range slices.SortedFunc(maps.Keys(results), Place.compare) {
 		if cause := results[at]; errors.Is(cause, kerr.UnknownMemberID) { // a commit without a member id is only for an empty group
 			err = kerr.NonEmptyGroup
 		} else if cause != nil {

@@ -8,8 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"blumfeld/internal/sorts"
 )
 
 // This file reads and changes the configuration of any kind of resource. kadm knows only topics and brokers.
@@ -48,7 +46,7 @@ func (c *Client) Properties(ctx context.Context, r Resource) ([]Property, error)
 	for _, r := range out.Resources {
 		found, err = r.Configs, refused(r.ErrorCode, r.ErrorMessage)
 	}
-	sorts.By(found, func(a, b Property) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(found, func(a, b Property) int { return cmp.Compare(a.Name, b.Name) })
 	return found, err
 }
 

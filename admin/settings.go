@@ -8,8 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"blumfeld/internal/sorts"
 )
 
 // Setting is one key of the configuration of a topic.
@@ -70,7 +68,7 @@ func newSettings(out *kmsg.DescribeConfigsResponse) (settings Settings, err erro
 			})
 		}
 	}
-	sorts.By(settings, func(a, b Setting) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(settings, func(a, b Setting) int { return strings.Compare(a.Name, b.Name) })
 	return settings, nil
 }
 

@@ -13,7 +13,6 @@ import (
 
 	"blumfeld/internal/backoff"
 	"blumfeld/internal/listoffsets"
-	"blumfeld/internal/sorts"
 )
 
 const transactionTopic = "__transaction_state"
@@ -97,7 +96,7 @@ func (c *Client) transactions(ctx context.Context, topics []*Topic, all bool) (l
 			}
 		}
 	}
-	sorts.By(list, func(a, b Transaction) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(list, func(a, b Transaction) int { return cmp.Compare(a.ID, b.ID) })
 	return list, complete
 }
 
@@ -114,7 +113,7 @@ func newTransaction(coordinator int32, in kmsg.DescribeTransactionsResponseTrans
 			t.Partitions = append(t.Partitions, Place{topic.Topic, p})
 		}
 	}
-	sorts.By(t.Partitions, Place.compare)
+	slices.SortFunc(t.Partitions, Place.compare)
 	return t
 }
 
@@ -222,7 +221,7 @@ func (c *Client) Hanging(ctx context.Context, l *Layout) (hanging []Hanging, ope
 		still := c.openInLogs(ctx, l.Topics)
 		hanging = slices.DeleteFunc(hanging, func(h Hanging) bool { return !still[h] })
 	}
-	sorts.By(hanging, func(a, b Hanging) int { return cmp.Or(a.compare(b.Place), cmp.Compare(a.Offset, b.Offset)) })
+	slices.SortFunc(hanging, func(a, b Hanging) int { return cmp.Or(a.compare(b.Place), cmp.Compare(a.Offset, b.Offset)) })
 	return hanging, open
 }
 

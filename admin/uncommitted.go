@@ -3,8 +3,6 @@ package admin
 import (
 	"context"
 	"slices"
-
-	"blumfeld/internal/sorts"
 )
 
 // A consumer commits an offset only after it has read from a partition. So a lag that comes from the commits alone hides the partitions in
@@ -81,6 +79,6 @@ func (g *Group) Positions() (all []Position) {
 	for _, c := range commits {
 		all = append(all, Position{*c, c.Lag()})
 	}
-	sorts.By(all, func(a, b Position) int { return a.compare(b.Place) })
+	slices.SortFunc(all, func(a, b Position) int { return a.compare(b.Place) })
 	return all
 }

@@ -8,8 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"blumfeld/internal/sorts"
 )
 
 // User is a user of SCRAM. The protocol does not tell the users of other mechanisms.
@@ -44,10 +42,10 @@ func readUsers(out *kmsg.DescribeUserSCRAMCredentialsResponse) (users []User, er
 		for _, info := range r.CredentialInfos {
 			u.Credentials = append(u.Credentials, Credential{kadm.ScramMechanism(info.Mechanism), info.Iterations})
 		}
-		sorts.By(u.Credentials, func(a, b Credential) int { return cmp.Compare(a.Mechanism, b.Mechanism) })
+		slices.SortFunc(u.Credentials, func(a, b Credential) int { return cmp.Compare(a.Mechanism, b.Mechanism) })
 		users = append(users, u)
 	}
-	sorts.By(users, func(a, b User) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(users, func(a, b User) int { return cmp.Compare(a.Name, b.Name) })
 	return users, err
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
-	"blumfeld/internal/sorts"
 	"blumfeld/security/acl"
 )
 
@@ -65,6 +64,6 @@ func (c *Controller) DeleteACLs(ctx context.Context, filters []acl.Filter) (dele
 	rev = c.updateEach(ctx, len(ids), func(_ *metadata.Image, i int) *change {
 		return &change{ops: []store.Op{store.Delete(metadata.ACLKey(ids[i]))}}
 	}, func(i int, err error) { deleted[i].Err = err })
-	sorts.By(deleted, func(a, b DeletedACL) int { return a.Compare(b.Binding) })
+	slices.SortFunc(deleted, func(a, b DeletedACL) int { return a.Compare(b.Binding) })
 	return deleted, rev, nil
 }

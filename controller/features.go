@@ -10,7 +10,6 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
-	"blumfeld/internal/sorts"
 )
 
 // Feature is a feature of the whole cluster (KIP-584), with the levels that this program supports. At level 0 it is
@@ -86,7 +85,7 @@ type FeatureUpdate struct {
 func (c *Controller) SupportedFeatures() []Feature { return c.features }
 
 func sortedFeatures(features []Feature) []Feature {
-	return sorts.Collect(slices.Values(features), func(a, b Feature) int { return cmp.Compare(a.Name, b.Name) })
+	return slices.SortedFunc(slices.Values(features), func(a, b Feature) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 func (c *Controller) supported(name string) (Feature, bool) {

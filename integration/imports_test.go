@@ -44,7 +44,6 @@ var allowed = map[string][]string{
 	"broker/trace":             {"broker/api", "broker/config", "protocol", "protocol/batch", "internal/escape"}, // config says which values are secret
 	"integration/rawclient":    {"broker/network", "protocol/batch"},
 	"internal/bucket":          {},
-	"internal/sorts":           {},
 	"internal/bucket/folder":   {"internal/atomicfile", "internal/bucket"},
 	"internal/bucket/s3":       {"internal/bucket", "internal/textfile"},
 	"internal/mirror":          {"security/acl"},
@@ -290,7 +289,7 @@ var allowed = map[string][]string{
 }
 
 // everywhere lists the small packages that every package may import. Only tests and their tools need integration/wait.
-var everywhere = []string{"internal/background", "internal/backoff", "internal/histogram", "internal/sorts", "integration/wait"}
+var everywhere = []string{"internal/background", "internal/backoff", "internal/histogram", "integration/wait"}
 
 // allowedInTests lists additional packages that test files may import.
 var allowedInTests = map[string][]string{

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-
-	"blumfeld/internal/sorts"
 )
 
 // Role says what a broker does in a plan of Balance.
@@ -155,7 +153,7 @@ func newBalancer(c Cluster) *balancer {
 			b.open = append(b.open, h)
 		}
 	}
-	for _, h := range sorts.Collect(slices.Values(c.Hosts), func(a, b Host) int { return cmp.Compare(a.ID, b.ID) }) {
+	for _, h := range slices.SortedFunc(slices.Values(c.Hosts), func(a, b Host) int { return cmp.Compare(a.ID, b.ID) }) {
 		add(h)
 	}
 	for _, given := range c.Loads {

@@ -10,8 +10,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-
-	"blumfeld/internal/sorts"
 )
 
 // Broker is a broker that may have replicas after the move.
@@ -110,7 +108,7 @@ func newPlanner(r Request) *planner {
 			p.live = append(p.live, b.ID)
 		}
 	}
-	sorted := sorts.Collect(slices.Values(r.Partitions), Partition.compare)
+	sorted := slices.SortedFunc(slices.Values(r.Partitions), Partition.compare)
 	for i, given := range sorted {
 		if i == 0 || given.Topic != sorted[i-1].Topic {
 			p.topics = append(p.topics, &topic{replicas: counts{}, leads: counts{}})

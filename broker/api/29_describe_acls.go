@@ -3,11 +3,11 @@ package api
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/internal/sorts"
 	"blumfeld/security/acl"
 )
 
@@ -40,7 +40,7 @@ func describeACLs(ctx context.Context, d *Deps, r *Request) Reply {
 			found = append(found, b)
 		}
 	}
-	sorts.By(found, acl.Binding.Compare)
+	slices.SortFunc(found, acl.Binding.Compare)
 	out.ErrorMessage = kmsg.StringPtr("")
 	for i, b := range found {
 		if i == 0 || b.Resource != found[i-1].Resource || b.Pattern != found[i-1].Pattern {

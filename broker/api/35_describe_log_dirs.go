@@ -3,13 +3,13 @@ package api
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/replica"
-	"blumfeld/internal/sorts"
 )
 
 // DescribeLogDirs has key 35 and versions 1 to 5. They implement KIP-113, KIP-827 (total
@@ -83,7 +83,7 @@ type replicaIn struct {
 
 // describeReplicas sorts the replicas and groups them by topic.
 func describeReplicas(replicas []replicaIn) (out []kmsg.DescribeLogDirsResponseDirTopic) {
-	sorts.By(replicas, func(a, b replicaIn) int {
+	slices.SortFunc(replicas, func(a, b replicaIn) int {
 		return cmp.Or(strings.Compare(a.Topic(), b.Topic()), cmp.Compare(a.ID(), b.ID()))
 	})
 	for _, p := range replicas {

@@ -2,11 +2,11 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/internal/sorts"
 	"blumfeld/security/quota"
 )
 
@@ -31,7 +31,7 @@ func describeClientQuotas(ctx context.Context, d *Deps, r *Request) Reply {
 	if err := d.responseBudget(r).take(size); err != nil {
 		return Reply{Hangup: err}
 	}
-	sorts.By(found, func(a, b quota.Quota) int { return a.Compare(b.Entity) })
+	slices.SortFunc(found, func(a, b quota.Quota) int { return a.Compare(b.Entity) })
 	out.ErrorMessage = kmsg.StringPtr("") // Kafka sends its default, "", and not null
 	out.Entries = make([]kmsg.DescribeClientQuotasResponseEntry, len(found))
 	for i, q := range found {

@@ -2,13 +2,13 @@ package api
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/internal/sorts"
 	"blumfeld/security/quota"
 )
 
@@ -78,7 +78,7 @@ func newQuotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) quotaEntit
 	for _, p := range byType {
 		entity = append(entity, p)
 	}
-	sorts.By(entity[rest:], func(a, b kmsg.AlterClientQuotasRequestEntryEntity) int { return strings.Compare(a.Type, b.Type) })
+	slices.SortFunc(entity[rest:], func(a, b kmsg.AlterClientQuotasRequestEntryEntity) int { return strings.Compare(a.Type, b.Type) })
 	return entity
 }
 

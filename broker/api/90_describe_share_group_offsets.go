@@ -14,7 +14,6 @@ import (
 	"blumfeld/broker/share/router"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/listoffsets"
-	"blumfeld/internal/sorts"
 	"blumfeld/security/acl"
 )
 
@@ -96,7 +95,7 @@ func shareOffsetTopics(d *Deps, r *Request, image *metadata.Image, g *kmsg.Descr
 			add(t.Name, id, partitions)
 		}
 	}
-	sorts.By(list, func(a, b kmsg.DescribeShareGroupOffsetsResponseGroupTopic) int {
+	slices.SortFunc(list, func(a, b kmsg.DescribeShareGroupOffsetsResponseGroupTopic) int {
 		return strings.Compare(a.Topic, b.Topic)
 	})
 	return list, err

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/sorts"
 	"blumfeld/protocol/batch"
 	"blumfeld/security/acl"
 	"blumfeld/security/quota"
@@ -222,7 +221,7 @@ func (r *replay) metadata() (*Metadata, error) {
 		t.Configs = r.configs[resource{resourceTopic, t.Name}]
 		m.Topics = append(m.Topics, *t)
 	}
-	sorts.By(m.Topics, func(a, b Topic) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(m.Topics, func(a, b Topic) int { return strings.Compare(a.Name, b.Name) })
 	for of, configs := range r.configs {
 		switch {
 		case len(configs) == 0 || of.kind == resourceTopic:

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/sorts"
 	"blumfeld/security/acl"
 	"blumfeld/security/quota"
 	"blumfeld/security/sasl"
@@ -113,11 +112,11 @@ func (a access) quota(in *kbin.Reader) error {
 }
 
 func (a access) addTo(m *Metadata) {
-	m.ACLs = slices.Compact(sorts.Collect(maps.Values(a.acls), acl.Binding.Compare))
+	m.ACLs = slices.Compact(slices.SortedFunc(maps.Values(a.acls), acl.Binding.Compare))
 	if len(a.users) > 0 {
 		m.Users = a.users
 	}
-	for _, e := range sorts.Collect(maps.Keys(a.quotas), quota.Entity.Compare) {
+	for _, e := range slices.SortedFunc(maps.Keys(a.quotas), quota.Entity.Compare) {
 		change := quota.Change{Entity: e}
 		for _, key := range slices.Sorted(maps.Keys(a.quotas[e])) {
 			change.Ops = append(change.Ops, quota.Op{Key: key, Value: a.quotas[e][key]})

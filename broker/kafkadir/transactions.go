@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/sorts"
 	"blumfeld/protocol/batch"
 )
 
@@ -63,7 +62,7 @@ func ReadTransactions(dirs ...fs.FS) ([]Transaction, error) {
 		return nil, err
 	}
 	list := slices.AppendSeq(make([]Transaction, 0, len(known)), maps.Values(known))
-	sorts.By(list, func(a, b Transaction) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(list, func(a, b Transaction) int { return cmp.Compare(a.ID, b.ID) })
 	return list, nil
 }
 

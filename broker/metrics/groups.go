@@ -10,7 +10,6 @@ import (
 	"blumfeld/broker/share"
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/sorts"
 )
 
 // Clients choose the ids of groups, so their series need limits.
@@ -43,7 +42,7 @@ func (m Collector) readGroups(ctx context.Context, image *metadata.Image) groups
 // choose returns the groups that get series of their own. Those with members come first: most others are left over from tools and tests.
 func choose(all []group.Summary, most int) []group.Summary {
 	all = slices.DeleteFunc(all, func(g group.Summary) bool { return len(g.Group) > maxGroupID || !utf8.ValidString(g.Group) })
-	sorts.By(all, func(a, b group.Summary) int {
+	slices.SortFunc(all, func(a, b group.Summary) int {
 		return cmp.Or(cmp.Compare(min(b.Members, 1), min(a.Members, 1)), strings.Compare(a.Group, b.Group))
 	})
 	return all[:min(len(all), most)]

@@ -3,6 +3,7 @@ package metrics
 import (
 	"context"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 
@@ -15,7 +16,6 @@ import (
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/listoffsets"
-	"blumfeld/internal/sorts"
 )
 
 // The coordinator of a group computes its lag. It asks each other leader once in a scrape, for all groups together.
@@ -67,7 +67,7 @@ func (m Collector) lagsOf(ctx context.Context, image *metadata.Image, groups []g
 }
 
 func appendLags(lags []topicLag, g group.Summary, ends map[group.TopicPartition]int64) []topicLag {
-	sorts.By(g.Offsets, func(a, b group.Offset) int { return strings.Compare(a.Topic, b.Topic) })
+	slices.SortFunc(g.Offsets, func(a, b group.Offset) int { return strings.Compare(a.Topic, b.Topic) })
 	first := len(lags)
 	for _, o := range g.Offsets {
 		if o.Offset == noOffset {
@@ -120,7 +120,7 @@ func (m Collector) askShareOffsets(ctx context.Context, image *metadata.Image, g
 func (m Collector) ends(ctx context.Context, image *metadata.Image, wanted map[group.TopicPartition]struct{}) map[group.TopicPartition]int64 {
 	ends := make(map[group.TopicPartition]int64, len(wanted))
 	elsewhere := make(map[int32]*kmsg.ListOffsetsRequest) // by leader
-	for _, tp := range sorts.Collect(maps.Keys(wanted), func(a, b group.TopicPartition) int { return strings.Compare(a.Topic, b.Topic) }) {
+	for _, tp := range slices.SortedFunc(maps.Keys(wanted), func(a, b group.TopicPartition) int { return strings.Compare(a.Topic, b.Topic) }) {
 		t, ok := image.Topic(tp.Topic)
 		if !ok || tp.Partition < 0 || int(tp.Partition) >= len(t.Partitions) {
 			continue

@@ -19,7 +19,6 @@ import (
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
-	"blumfeld/internal/sorts"
 	"blumfeld/logstore"
 	"blumfeld/protocol/batch"
 )
@@ -352,7 +351,7 @@ func (im *importer) adopt(ctx context.Context) error {
 			return fmt.Errorf("log directory %s: %w", dir.Path(), err)
 		}
 	}
-	sorts.StableBy(im.topics, internalLast)
+	slices.SortStableFunc(im.topics, internalLast)
 	results, _ := im.n.controller.AdoptTopics(ctx, im.topics)
 	for _, r := range results {
 		if r.Err != nil {

@@ -18,7 +18,6 @@ import (
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
-	"blumfeld/internal/sorts"
 	"blumfeld/logstore"
 )
 
@@ -272,7 +271,7 @@ func (f *findings) producerEpoch(id int64) int16 {
 // chooseTopics leaves one topic for each name that was deleted and created again. One that has logs here wins.
 func (f *findings) chooseTopics(ctx context.Context, c *controller.Controller, out io.Writer) error {
 	chosen := make(map[string]bool)
-	for _, ref := range sorts.Collect(maps.Keys(f.epochs), func(a, b controller.TopicRef) int { return slices.Compare(a.ID[:], b.ID[:]) }) {
+	for _, ref := range slices.SortedFunc(maps.Keys(f.epochs), func(a, b controller.TopicRef) int { return slices.Compare(a.ID[:], b.ID[:]) }) {
 		t, known := c.Image().Topic(ref.Name)
 		switch {
 		case known && t.ID == ref.ID:
@@ -313,7 +312,7 @@ func (f *findings) reconcile(ctx context.Context, values config.Values, c *contr
 			topics = append(topics, controller.AdoptedTopic{Name: ref.Name, ID: ref.ID, Configs: spec.Configs, LeaderEpochs: epochs})
 		}
 	}
-	sorts.By(topics, func(a, b controller.AdoptedTopic) int {
+	slices.SortFunc(topics, func(a, b controller.AdoptedTopic) int {
 		return cmp.Or(internalLast(a, b), strings.Compare(a.Name, b.Name))
 	})
 	results, rev := c.AdoptTopics(ctx, topics)

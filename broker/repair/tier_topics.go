@@ -17,7 +17,6 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
-	"blumfeld/internal/sorts"
 	"blumfeld/internal/tier"
 	"blumfeld/internal/tier/estate"
 	"blumfeld/logstore"
@@ -62,7 +61,7 @@ func (c *comeback) bringTopics(ctx context.Context, f *findings) error {
 			}
 		}
 	}
-	for _, found := range sorts.Collect(maps.Values(c.topics), func(a, b estate.Topic) int {
+	for _, found := range slices.SortedFunc(maps.Values(c.topics), func(a, b estate.Topic) int {
 		return cmp.Or(cmp.Compare(c.lastSeen(b.ID), c.lastSeen(a.ID)), slices.Compare(a.ID[:], b.ID[:]))
 	}) {
 		if err := c.bringTopic(ctx, found, logs); err != nil {

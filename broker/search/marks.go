@@ -2,8 +2,7 @@ package search
 
 import (
 	"cmp"
-
-	"blumfeld/internal/sorts"
+	"slices"
 )
 
 // Marker finds the matches inside of a result, so that a page can mark them.
@@ -62,7 +61,7 @@ func (m *Marker) fields(doc []byte) (list [][2]int) {
 		}
 	}
 	visit(m.where)
-	sorts.By(all, func(a, b [2]int) int { return cmp.Compare(a[0], b[0]) })
+	slices.SortFunc(all, func(a, b [2]int) int { return cmp.Compare(a[0], b[0]) })
 	for _, at := range all {
 		if len(list) == 0 || at[0] >= list[len(list)-1][1] { // one field can be in several comparisons, or inside another field
 			list = append(list, at)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,7 +18,6 @@ import (
 	"blumfeld/cli/call"
 	"blumfeld/cli/schemas"
 	"blumfeld/cli/terminal"
-	"blumfeld/internal/sorts"
 )
 
 // maxResults is the limit of the console.
@@ -132,7 +132,7 @@ func (s search) fetch(ctx context.Context, places []place) (records []*kgo.Recor
 		wanted[at] = nil
 	}
 	var read place // one response often has several of the records
-	for _, at := range sorts.Collect(maps.Keys(wanted), func(a, b place) int {
+	for _, at := range slices.SortedFunc(maps.Keys(wanted), func(a, b place) int {
 		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
 	}) {
 		if at.Partition == read.Partition && at.Offset < read.Offset {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -11,7 +12,6 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
-	"blumfeld/internal/sorts"
 	"blumfeld/schema/registry"
 )
 
@@ -66,7 +66,7 @@ func (r *client) list(ctx context.Context, subject string, deleted bool) ([]summ
 			return nil, err
 		}
 	}
-	sorts.By(versions, func(a, b summary) int { return cmp.Or(strings.Compare(a.Subject, b.Subject), a.Version-b.Version) })
+	slices.SortFunc(versions, func(a, b summary) int { return cmp.Or(strings.Compare(a.Subject, b.Subject), a.Version-b.Version) })
 	return versions, nil
 }
 

@@ -5,10 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-
-	"blumfeld/internal/sorts"
 )
 
 // SetVoters saves a new list of voters, which a request has written to the metadata at the given revision. The argument `addresses` has
@@ -27,7 +26,7 @@ func (s *Store) SetVoters(addresses map[int32]string, revision int64) error {
 	for id, address := range addresses {
 		voters = append(voters, Voter{NodeID: id, PeerURL: peerURL(address)})
 	}
-	sorts.By(voters, byNodeID)
+	slices.SortFunc(voters, byNodeID)
 	return s.peers.setVoters(voters, revision)
 }
 

@@ -7,8 +7,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-
-	"blumfeld/internal/sorts"
 )
 
 // Voter is one member of a cluster with several voters, as the configuration of each voter lists it.
@@ -48,7 +46,7 @@ func byNodeID(a, b Voter) int { return cmp.Compare(a.NodeID, b.NodeID) }
 
 // sortedVoters checks the configured list and returns it in ascending order of the node ids.
 func sortedVoters(voters []Voter) ([]Voter, error) {
-	voters = sorts.Collect(slices.Values(voters), byNodeID)
+	voters = slices.SortedFunc(slices.Values(voters), byNodeID)
 	urls := make(map[string]bool)
 	for i, v := range voters {
 		u, err := url.Parse(v.PeerURL)

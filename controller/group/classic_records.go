@@ -8,7 +8,6 @@ import (
 
 	"blumfeld/controller/group/classic"
 	"blumfeld/controller/store"
-	"blumfeld/internal/sorts"
 )
 
 // classicVersion is the first byte of a head that has a whole classic group, with its members; see consumerVersion.
@@ -147,7 +146,7 @@ func loadClassic(prefix string, head store.KV, kvs []store.KV, cfg *Config, now 
 	if err != nil {
 		return nil, err
 	}
-	sorts.By(members, func(a, b storedMember) int { return int(orders[a.ID]) - int(orders[b.ID]) })
+	slices.SortFunc(members, func(a, b storedMember) int { return int(orders[a.ID]) - int(orders[b.ID]) })
 	s.Members = sameGeneration(s.Generation, members)
 	return &classicKind{Group: classic.Restore(&cfg.Config, s, now)}, nil
 }

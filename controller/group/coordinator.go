@@ -15,7 +15,6 @@ import (
 
 	"blumfeld/controller/shard"
 	"blumfeld/controller/store"
-	"blumfeld/internal/sorts"
 )
 
 // Options are the options of a Coordinator. Store and Offsets are required.
@@ -265,7 +264,7 @@ func (c *Coordinator) List(f ListFilter) (list []Listing, err error) {
 			list, err = s.list(f)
 		}
 	})
-	sorts.By(list, func(a, b Listing) int { return strings.Compare(a.Group, b.Group) })
+	slices.SortFunc(list, func(a, b Listing) int { return strings.Compare(a.Group, b.Group) })
 	return list, err
 }
 

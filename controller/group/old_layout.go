@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/controller/store"
-	"blumfeld/internal/sorts"
 )
 
 // Before metadata format 2, the store also had the offsets of all groups, and the keys of groups did not contain the partition of
@@ -127,7 +126,7 @@ func (m migration) offsets(groups []*oldGroup) error {
 			_, moved := known.find(o.OffsetRecord, o.producerID)
 			return o.outdated || moved || committed.timeMs > o.TimeMs
 		})
-		sorts.By(pending, func(a, b oldPending) int { return cmp.Compare(a.sequence, b.sequence) })
+		slices.SortFunc(pending, func(a, b oldPending) int { return cmp.Compare(a.sequence, b.sequence) })
 		for _, o := range pending {
 			if err := m.pending(o); err != nil {
 				return err

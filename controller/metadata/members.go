@@ -2,11 +2,11 @@ package metadata
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
 	"blumfeld/controller/store"
-	"blumfeld/internal/sorts"
 )
 
 const (
@@ -48,7 +48,7 @@ func (i *Image) Members() []Member {
 	for _, m := range i.members.All() {
 		members = append(members, m)
 	}
-	sorts.By(members, func(a, b Member) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	slices.SortFunc(members, func(a, b Member) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	return members
 }
 

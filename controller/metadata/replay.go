@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"blumfeld/controller/store"
-	"blumfeld/internal/sorts"
 )
 
 // Replay builds Images from the store's keys and their changes. Only one goroutine at a time may use a Replay; the
@@ -443,6 +442,6 @@ func (r *Replay) Orphans() [][]store.KV {
 			orphans = append(orphans, keys)
 		}
 	}
-	sorts.By(orphans, func(a, b []store.KV) int { return strings.Compare(a[0].Key, b[0].Key) })
+	slices.SortFunc(orphans, func(a, b []store.KV) int { return strings.Compare(a[0].Key, b[0].Key) })
 	return orphans
 }

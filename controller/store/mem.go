@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-
-	"blumfeld/internal/sorts"
 )
 
 // Mem is a Store in memory, for tests and simulations. With Faults it fails on demand.
@@ -151,7 +149,7 @@ func (s *Mem) sorted(prefix string) []KV {
 			kvs = append(kvs, kv)
 		}
 	}
-	sorts.By(kvs, func(a, b KV) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortFunc(kvs, func(a, b KV) int { return strings.Compare(a.Key, b.Key) })
 	return kvs
 }
 

@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-
-	"blumfeld/internal/sorts"
 )
 
 type describeCall struct {
@@ -66,7 +64,7 @@ func (c *listCall) handle(s *core) {
 			}
 		}
 	}
-	sorts.By(out.Transactions, func(a, b Listing) int { return cmp.Compare(a.TransactionalID, b.TransactionalID) })
+	slices.SortFunc(out.Transactions, func(a, b Listing) int { return cmp.Compare(a.TransactionalID, b.TransactionalID) })
 	c.ch <- out
 }
 

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"blumfeld/admin"
-	"blumfeld/internal/sorts"
 	"blumfeld/internal/verdict"
 )
 
@@ -125,8 +124,8 @@ func (j *judge) merge() {
 			j.lacks("the clients of other users: that needs the right Describe on the cluster")
 		}
 	}
-	sorts.By(j.groups, func(a, b group) int { return cmp.Compare(a.ID, b.ID) })
-	sorts.By(all, func(a, b Sign) int { return cmp.Or(cmp.Compare(b.Last, a.Last), cmp.Compare(a.Client.ID, b.Client.ID)) })
+	slices.SortFunc(j.groups, func(a, b group) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(all, func(a, b Sign) int { return cmp.Or(cmp.Compare(b.Last, a.Last), cmp.Compare(a.Client.ID, b.Client.ID)) })
 	index := make(map[Sign]int)
 	for _, s := range all {
 		key := Sign{Act: s.Act, Client: s.Client.Program(), Name: s.Name, Code: s.Code}
@@ -141,7 +140,7 @@ func (j *judge) merge() {
 		for _, s := range signs {
 			j.named[subject{act, s.Name}] = append(j.named[subject{act, s.Name}], s)
 		}
-		sorts.StableBy(signs, func(a, b Sign) int { // findings keep their places from one look to the next
+		slices.SortStableFunc(signs, func(a, b Sign) int { // findings keep their places from one look to the next
 			return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Client.ID, b.Client.ID))
 		})
 	}

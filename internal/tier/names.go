@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"math"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
 	"blumfeld/internal/bucket"
-	"blumfeld/internal/sorts"
 )
 
 // Stamp orders all writes to the folder of a partition, and is never used twice.
@@ -95,7 +95,7 @@ func (f Folder) Manifests(ctx context.Context, b bucket.Store) (stamps []Stamp, 
 		}
 		return nil
 	})
-	sorts.By(stamps, Stamp.Compare)
+	slices.SortFunc(stamps, Stamp.Compare)
 	return stamps, err
 }
 

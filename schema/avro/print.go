@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"blumfeld/internal/sorts"
 )
 
 // printer writes a schema byte for byte like Avro's Java library, because Confluent's registry stores that text and derives GUIDs from it.
@@ -281,7 +279,7 @@ func sorted[T any](sort bool, items []T, compare func(a, b T) int) []T {
 	if !sort || len(items) < 2 {
 		return items
 	}
-	return sorts.Collect(slices.Values(items), compare)
+	return slices.SortedFunc(slices.Values(items), compare)
 }
 
 func compareNames(a, b name) int {

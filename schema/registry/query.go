@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-
-	"blumfeld/internal/sorts"
 )
 
 // Latest stands for the highest version of a subject.
@@ -35,7 +33,7 @@ func (f Filter) copy(entries []*Entry) []Entry {
 }
 
 func sorted(entries []Entry) []Entry {
-	sorts.By(entries, func(a, b Entry) int { return cmp.Or(strings.Compare(a.Subject, b.Subject), a.Version-b.Version) })
+	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Or(strings.Compare(a.Subject, b.Subject), a.Version-b.Version) })
 	return entries
 }
 

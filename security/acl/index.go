@@ -4,8 +4,6 @@ import (
 	"iter"
 	"net/netip"
 	"slices"
-
-	"blumfeld/internal/sorts"
 )
 
 // Index finds the ACLs of a resource and a principal with a few look-ups, however many ACLs exist. It never changes. The nil Index is empty.
@@ -29,7 +27,7 @@ type entry struct {
 // NewIndex returns the Index of some ACLs.
 func NewIndex(bindings iter.Seq[Binding]) *Index {
 	x := &Index{patterns: make(map[pattern]map[string][]*entry), ofUser: make(map[string][]*entry)}
-	for _, b := range sorts.Collect(bindings, Binding.Compare) { // so that each broker names the same rule
+	for _, b := range slices.SortedFunc(bindings, Binding.Compare) { // so that each broker names the same rule
 		e := &entry{b, parseNetwork(b.Host)}
 		if b.Damaged || b.Validate() != nil {
 			x.damaged = &e.Binding

@@ -10,9 +10,8 @@ import (
 	"iter"
 	"maps"
 	"math/big"
+	"slices"
 	"strings"
-
-	"blumfeld/internal/sorts"
 )
 
 // Decoys makes the credentials of users who do not exist. SCRAM shows the salt and the iterations to everybody. So those of a decoy are the same
@@ -41,7 +40,7 @@ func NewDecoys(secret []byte, models iter.Seq[Credential]) Decoys {
 	if len(shapes) == 0 {
 		shapes[shape{iterations: DefaultIterations}] = true
 	}
-	return Decoys{secret, sorts.Collect(maps.Keys(shapes), func(a, b shape) int {
+	return Decoys{secret, slices.SortedFunc(maps.Keys(shapes), func(a, b shape) int {
 		return cmp.Or(cmp.Compare(a.iterations, b.iterations), cmp.Compare(a.saltBytes, b.saltBytes))
 	})}
 }

@@ -7,8 +7,6 @@ package seats
 import (
 	"cmp"
 	"slices"
-
-	"blumfeld/internal/sorts"
 )
 
 // wanted is the number of voters.
@@ -52,7 +50,7 @@ func Next(nodes []Node) (step Step, ok bool) {
 		return Step{Remove: []int32{leaver.ID}, Voters: ids(others)}, true
 	}
 	if len(listed) == 2 && len(filter(nodes, func(n Node) bool { return !n.Draining })) < wanted {
-		sorts.By(listed, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
+		slices.SortFunc(listed, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
 		for i, keeper := range listed {
 			if other := listed[1-i]; keeper.Voting && keeper.Up && !keeper.Draining && (other.Up || !other.Voting) {
 				return Step{Remove: []int32{other.ID}, Voters: []int32{keeper.ID}}, true

@@ -14,7 +14,6 @@ import (
 	"blumfeld/internal/doctor"
 	"blumfeld/internal/grouphistory"
 	"blumfeld/internal/private"
-	"blumfeld/internal/sorts"
 	"blumfeld/security/acl"
 )
 
@@ -122,7 +121,7 @@ func (p Reporter) addLogs(r *doctor.Report, rights private.Rights) {
 func (p Reporter) addGroups(r *doctor.Report, rights private.Rights) {
 	hidden := func(topic string) bool { return !rights.May(acl.Describe, acl.Topic(topic)) }
 	list := slices.DeleteFunc(p.Groups.Survey(), func(g group.Summary) bool { return !rights.May(acl.Describe, acl.Group(g.Group)) })
-	sorts.By(list, func(a, b group.Summary) int { return cmp.Or(b.Members-a.Members, cmp.Compare(a.Group, b.Group)) })
+	slices.SortFunc(list, func(a, b group.Summary) int { return cmp.Or(b.Members-a.Members, cmp.Compare(a.Group, b.Group)) })
 	r.Skipped = max(len(list)-maxGroups, 0)
 	list = list[:len(list)-r.Skipped]
 	p.Groups.AddOffsets(list)

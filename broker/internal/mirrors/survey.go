@@ -18,7 +18,6 @@ import (
 	"blumfeld/internal/listoffsets"
 	"blumfeld/internal/mirror"
 	"blumfeld/internal/mirror/source"
-	"blumfeld/internal/sorts"
 )
 
 // What a source can make us do.
@@ -65,7 +64,7 @@ func readSurvey(client *source.Client, out *kmsg.MetadataResponse, chosen func(t
 	for _, b := range out.Brokers {
 		s.brokers = append(s.brokers, mirror.SourceBroker{ID: b.NodeID, Address: source.Text(net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))})
 	}
-	sorts.By(s.brokers, func(a, b mirror.SourceBroker) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(s.brokers, func(a, b mirror.SourceBroker) int { return cmp.Compare(a.ID, b.ID) })
 	s.brokers = slices.CompactFunc(s.brokers, func(a, b mirror.SourceBroker) bool { return a.ID == b.ID }) // each would get the leader's whole request
 	partitions := 0
 	for _, t := range out.Topics {

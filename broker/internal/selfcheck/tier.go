@@ -14,7 +14,6 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/private"
-	"blumfeld/internal/sorts"
 	"blumfeld/internal/tier"
 	"blumfeld/internal/tier/identity"
 	"blumfeld/internal/tier/keeper"
@@ -114,7 +113,7 @@ func (f failures) report(v *verdict.Verdict, text, effect string) {
 
 func (t Tier) checkUploads(v *verdict.Verdict, sees Sees) {
 	all := slices.DeleteFunc(t.Keeper.Status(), func(s keeper.Status) bool { return !sees(s.Topic) })
-	sorts.By(all, func(a, b keeper.Status) int {
+	slices.SortFunc(all, func(a, b keeper.Status) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	var failing, deleting, lost failures
@@ -159,7 +158,7 @@ func (t Tier) giveUpManifest(s keeper.Status) []verdict.Command {
 
 func (t Tier) checkReads(v *verdict.Verdict, sees Sees) {
 	all := slices.DeleteFunc(t.Reader.Status(), func(f reader.Failure) bool { return !sees(f.Topic) })
-	sorts.By(all, func(a, b reader.Failure) int {
+	slices.SortFunc(all, func(a, b reader.Failure) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	var failing, lost failures

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"maps"
+	"slices"
 
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/state"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/sorts"
 	"blumfeld/protocol/batch"
 )
 
@@ -88,7 +88,7 @@ func (f *Fold) Records() []batch.Record {
 			f.set(r)
 		}
 	}
-	return sorts.Collect(maps.Values(f.latest), func(a, b batch.Record) int { return cmp.Compare(a.Offset, b.Offset) })
+	return slices.SortedFunc(maps.Values(f.latest), func(a, b batch.Record) int { return cmp.Compare(a.Offset, b.Offset) })
 }
 
 // Batches gives each record a batch, which so has the record's time. The first one gets the offset `base`.

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"blumfeld/internal/sorts"
 	"blumfeld/schema/registry"
 )
 
@@ -131,7 +130,7 @@ func (c *call) idsByGUID() (any, error) {
 	for _, e := range users {
 		ids = append(ids, registry.ContextID{Context: registry.ContextOf(e.Subject), ID: e.ID})
 	}
-	sorts.By(ids, func(a, b registry.ContextID) int { return cmp.Or(strings.Compare(a.Context, b.Context), a.ID-b.ID) })
+	slices.SortFunc(ids, func(a, b registry.ContextID) int { return cmp.Or(strings.Compare(a.Context, b.Context), a.ID-b.ID) })
 	return page(c, slices.Compact(ids)), err
 }
 

@@ -15,7 +15,6 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/internal/fault"
-	"blumfeld/internal/sorts"
 )
 
 const maxResponse = 16 << 20
@@ -154,6 +153,6 @@ func sum(brokers []*broker, id int) []total {
 			}
 		}
 	}
-	sorts.StableBy(totals, func(a, b total) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortStableFunc(totals, func(a, b total) int { return cmp.Compare(a.ID, b.ID) })
 	return totals
 }

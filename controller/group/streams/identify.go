@@ -7,7 +7,6 @@ import (
 
 	"blumfeld/controller/group/membership"
 	"blumfeld/internal/grouphistory"
-	"blumfeld/internal/sorts"
 )
 
 // sender returns the member that sends a heartbeat. For a new member it returns a Member that is not in the group yet. If a static member comes back,
@@ -52,7 +51,7 @@ func (r *Heartbeat) updated(m *Member) *Member {
 	}
 	tags := m.Tags
 	if r.Tags != nil {
-		tags = sorts.Collect(slices.Values(r.Tags), func(a, b KeyValue) int { return cmp.Compare(a.Key, b.Key) })
+		tags = slices.SortedFunc(slices.Values(r.Tags), func(a, b KeyValue) int { return cmp.Compare(a.Key, b.Key) })
 	}
 	if d == m.Details && slices.Equal(tags, m.Tags) {
 		return m

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/controller/group/membership"
-	"blumfeld/internal/sorts"
 )
 
 // Topology is the part of an application that the broker has to know. Nobody changes a Topology after its first use.
@@ -53,7 +52,7 @@ func NewTopology(epoch int32, parts []Subtopology) (*Topology, error) {
 		return nil, invalid("The topology has more than %d subtopologies.", maxSubtopologies)
 	}
 	t := &Topology{Epoch: epoch, Subtopologies: parts}
-	sorts.By(parts, func(a, b Subtopology) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(parts, func(a, b Subtopology) int { return cmp.Compare(a.ID, b.ID) })
 	for i := range parts {
 		s := &parts[i]
 		switch {
@@ -66,9 +65,9 @@ func NewTopology(epoch int32, parts []Subtopology) (*Topology, error) {
 		for j, list := range s.Copartitioned {
 			s.Copartitioned[j] = distinct(list)
 		}
-		sorts.By(s.Copartitioned, slices.Compare)
+		slices.SortFunc(s.Copartitioned, slices.Compare)
 		for _, list := range [][]InternalTopic{s.RepartitionSources, s.Changelogs} {
-			sorts.By(list, func(a, b InternalTopic) int { return cmp.Compare(a.Name, b.Name) })
+			slices.SortFunc(list, func(a, b InternalTopic) int { return cmp.Compare(a.Name, b.Name) })
 			for j, topic := range list {
 				switch {
 				case topic.Partitions < 0:
@@ -76,7 +75,7 @@ func NewTopology(epoch int32, parts []Subtopology) (*Topology, error) {
 				case j > 0 && topic.Name == list[j-1].Name:
 					return nil, invalid("Topic %s occurs twice in subtopology %s.", topic.Name, s.ID)
 				}
-				sorts.By(topic.Configs, func(a, b KeyValue) int { return cmp.Compare(a.Key, b.Key) })
+				slices.SortFunc(topic.Configs, func(a, b KeyValue) int { return cmp.Compare(a.Key, b.Key) })
 			}
 		}
 		for _, topic := range s.Changelogs {

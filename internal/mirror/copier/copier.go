@@ -22,7 +22,6 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/background"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/sorts"
 )
 
 // Source is the client of a mirror's source.
@@ -119,7 +118,7 @@ func (c *Copier) Progress(name string) (all []mirror.Progress) {
 			}
 		}
 	}
-	sorts.By(all, func(a, b mirror.Progress) int {
+	slices.SortFunc(all, func(a, b mirror.Progress) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	return all

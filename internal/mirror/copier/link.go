@@ -17,7 +17,6 @@ import (
 	"blumfeld/internal/background"
 	"blumfeld/internal/backoff"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/sorts"
 )
 
 const (
@@ -119,7 +118,7 @@ func (l *link) route(ctx context.Context, tracks []*track) map[int32][]*cursor {
 	topics := make(map[string]*kmsg.MetadataResponseTopic)
 	for i := 0; failure == nil && i < len(answer.Topics); i++ {
 		if t := &answer.Topics[i]; t.Topic != nil {
-			sorts.By(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
+			slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
 			topics[*t.Topic] = t
 		}
 	}

@@ -21,7 +21,6 @@ import (
 	"blumfeld/admin"
 	"blumfeld/internal/mirror"
 	"blumfeld/internal/private"
-	"blumfeld/internal/sorts"
 	"blumfeld/security/acl"
 )
 
@@ -125,7 +124,7 @@ func Unfence(ctx context.Context, here kmsg.Requestor, source Source, name strin
 		return Result{}, err
 	}
 	own := bindings(r.record.Own)
-	sorts.By(own, func(a, b acl.Binding) int { return cmp.Or(cmp.Compare(a.Permission, b.Permission), a.Compare(b)) }) // denials first
+	slices.SortFunc(own, func(a, b acl.Binding) int { return cmp.Or(cmp.Compare(a.Permission, b.Permission), a.Compare(b)) }) // denials first
 	removed := without(own, append(bindings(r.record.Others), without(own, r.existing)...))
 	return Result{ACLs: words(removed)}, r.remove(ctx, own)
 }

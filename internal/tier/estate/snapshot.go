@@ -13,7 +13,6 @@ import (
 	"slices"
 
 	"blumfeld/internal/bucket"
-	"blumfeld/internal/sorts"
 	"blumfeld/internal/tier"
 )
 
@@ -79,7 +78,7 @@ func (c Cluster) versions(ctx context.Context, part string) (all []version, err 
 		}
 		return nil
 	})
-	sorts.By(all, func(a, b version) int { return slices.Compare(b[:], a[:]) })
+	slices.SortFunc(all, func(a, b version) int { return slices.Compare(b[:], a[:]) })
 	return all, err
 }
 

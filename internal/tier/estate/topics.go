@@ -10,7 +10,6 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/bucket"
-	"blumfeld/internal/sorts"
 	"blumfeld/internal/tier"
 )
 
@@ -83,7 +82,7 @@ func (c Cluster) TopicsSince(ctx context.Context, known func(metadata.Edition, i
 
 // Latest merges the editions of each topic. A partition comes from its latest one, and nothing comes from before a deletion.
 func Latest(editions []Topic) map[[16]byte]Topic {
-	sorts.StableBy(editions, func(a, b Topic) int { return cmp.Compare(a.History, b.History) })
+	slices.SortStableFunc(editions, func(a, b Topic) int { return cmp.Compare(a.History, b.History) })
 	topics := make(map[[16]byte]Topic)
 	for _, t := range editions {
 		for n, p := range topics[t.ID].Partitions {

@@ -13,7 +13,6 @@ import (
 	"blumfeld/broker/replica"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/bucket"
-	"blumfeld/internal/sorts"
 	"blumfeld/internal/tier"
 )
 
@@ -57,7 +56,7 @@ func (k *Keeper) withTails(image *metadata.Image) (terms []*term) {
 	terms = slices.DeleteFunc(terms, func(t *term) bool { return t == nil })
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	sorts.By(terms, func(a, b *term) int { return cmp.Compare(a.pending, b.pending) })
+	slices.SortFunc(terms, func(a, b *term) int { return cmp.Compare(a.pending, b.pending) })
 	return terms
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/sorts"
 	"blumfeld/security/acl"
 )
 
@@ -81,7 +80,7 @@ func decide(f facts) decision {
 }
 
 func denialsFirst[V any](s map[acl.Binding]V) []acl.Binding {
-	return sorts.Collect(maps.Keys(s), func(a, b acl.Binding) int { return cmp.Or(cmp.Compare(a.Permission, b.Permission), a.Compare(b)) })
+	return slices.SortedFunc(maps.Keys(s), func(a, b acl.Binding) int { return cmp.Or(cmp.Compare(a.Permission, b.Permission), a.Compare(b)) })
 }
 
 // reach returns a function that says why an ACL needs a confirmation, or "".

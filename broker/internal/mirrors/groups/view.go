@@ -8,7 +8,6 @@ import (
 
 	"blumfeld/broker/internal/mirrors"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/sorts"
 )
 
 // view has the offsets of the chosen groups in the topics of a job, at both ends.
@@ -56,7 +55,7 @@ func (v *view) report() []mirror.Group {
 		groups[g] = mirror.Group{Name: g.group, Share: g.share, Skipped: why}
 	}
 	keys := slices.AppendSeq(slices.Collect(maps.Keys(v.source)), maps.Keys(v.here))
-	sorts.By(keys, func(a, b key) int {
+	slices.SortFunc(keys, func(a, b key) int {
 		return cmp.Or(a.compare(b.id), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	for _, k := range slices.Compact(keys) {
@@ -70,7 +69,7 @@ func (v *view) report() []mirror.Group {
 		}
 		groups[k.id] = g
 	}
-	return sorts.Collect(maps.Values(groups), func(a, b mirror.Group) int { return idOf(a).compare(idOf(b)) })
+	return slices.SortedFunc(maps.Values(groups), func(a, b mirror.Group) int { return idOf(a).compare(idOf(b)) })
 }
 
 // account tells which of the source's groups are not copied. Its notes have no names of groups, which not everybody may see.
