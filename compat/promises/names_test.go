@@ -9,7 +9,10 @@ import (
 	"go/types"
 	"io"
 	"iter"
+	"maps"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -36,7 +39,8 @@ func loadPackages(t *testing.T, v version) packages {
 }
 
 // exportedNames has the type of each exported name, field and method. It calls types by their names in `now`. So a type may move
-// to another package if it leaves an alias, which golang.org/x/exp/apidiff would report as a change.
+// to another package if it leaves an alias, which golang.org/x/exp/apidiff would report as a change. An internal type counts if one
+// of these names mentions it, because callers can use its members.
 func exportedNames(of, now packages) facts {
 	f := facts{}
 	for path, p := range of {
@@ -58,7 +62,30 @@ func exportedNames(of, now packages) facts {
 			}
 		}
 	}
+	signatures := strings.Join(slices.Collect(maps.Values(f)), " ")
+	for name, t := range of.internalTypes() {
+		if regexp.MustCompile(regexp.QuoteMeta(name) + `\b`).MatchString(signatures) {
+			now.addType(f, name, t)
+		}
+	}
 	return f
+}
+
+// internalTypes returns the types of the internal packages that these packages import, by today's names.
+func (of packages) internalTypes() map[string]types.Type {
+	all := map[string]types.Type{}
+	for _, p := range of {
+		for _, imported := range p.Imports() {
+			if path := imported.Path(); strings.HasPrefix(path, "blumfeld/") && strings.Contains(path, "/internal/") {
+				for _, name := range imported.Scope().Names() {
+					if t, ok := imported.Scope().Lookup(name).(*types.TypeName); ok && t.Exported() {
+						all[movedTo(path, name)] = t.Type()
+					}
+				}
+			}
+		}
+	}
+	return all
 }
 
 func (now packages) addType(f facts, name string, t types.Type) {
@@ -95,7 +122,7 @@ func (now packages) text(t types.Type) string {
 				object = moved.Obj()
 			}
 		}
-		return object.Pkg().Path() + "." + object.Name() + list("[%s]", t.TypeArgs().Types(), now.text)
+		return movedTo(object.Pkg().Path(), object.Name()) + list("[%s]", t.TypeArgs().Types(), now.text)
 	case *types.Pointer:
 		return "*" + now.text(t.Elem())
 	case *types.Slice:
