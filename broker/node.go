@@ -19,7 +19,6 @@ import (
 	"blumfeld/broker/internal/mirrors"
 	"blumfeld/broker/internal/reset"
 	"blumfeld/broker/internal/selfcheck"
-	"blumfeld/broker/internal/steward"
 	"blumfeld/broker/join"
 	"blumfeld/broker/logdirs"
 	"blumfeld/broker/metrics"
@@ -34,8 +33,9 @@ import (
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/mirror/copier"
 	"blumfeld/internal/tier/identity"
-	"blumfeld/internal/tier/keeper"
 	"blumfeld/internal/tier/reader"
+	"blumfeld/internal/tier/snapshots"
+	"blumfeld/internal/tier/uploader"
 	"blumfeld/logstore"
 )
 
@@ -67,8 +67,8 @@ type node struct {
 	store        store.Store
 	bucket       bucket.Store
 	prover       *identity.Prover
-	keeper       *keeper.Keeper
-	steward      *steward.Steward // nil without a bucket
+	keeper       *uploader.Keeper
+	steward      *snapshots.Steward // nil without a bucket
 	lastUploads  stopUploads
 	copier       *copier.Copier
 	mirrors      *mirrors.Manager

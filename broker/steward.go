@@ -3,8 +3,8 @@ package broker
 import (
 	"blumfeld/broker/api"
 	"blumfeld/broker/config"
-	"blumfeld/broker/internal/steward"
 	"blumfeld/broker/settings"
+	"blumfeld/internal/tier/snapshots"
 )
 
 func (c Config) hasBucket() bool { return c.Bucket != nil || config.Tier.Of(c.Values) != "" }
@@ -14,7 +14,7 @@ func (n *node) addSteward(deps *api.Deps, live *settings.Live) {
 	if !n.hasBucket() {
 		return
 	}
-	n.steward = steward.New(steward.Options{
+	n.steward = snapshots.New(snapshots.Options{
 		NodeID: deps.NodeID, Values: live.Current, Controller: n.controller, Store: n.store, Set: deps.Partitions, Bucket: n.bucket,
 		Schemas: n.schemaBatches, Now: n.Now, MayLog: n.keeper.MayLog, Logger: n.Logger,
 	})

@@ -6,10 +6,10 @@ import (
 
 	"blumfeld/broker/api"
 	"blumfeld/broker/config"
-	"blumfeld/broker/internal/steward"
 	"blumfeld/broker/internal/strays"
 	"blumfeld/broker/settings"
 	"blumfeld/internal/background"
+	"blumfeld/internal/tier/snapshots"
 )
 
 // keepStrays serves the calls about stray folders, and tidies up.
@@ -17,7 +17,7 @@ func (n *node) keepStrays(deps *api.Deps) {
 	live := settings.NewLive(n.Values, n.controller.Image)
 	k := &strays.Keeper{
 		NodeID: deps.NodeID, Set: deps.Partitions, Connect: n.cluster.Peers().Broker, Logger: n.Logger,
-		Steward: func() *steward.Steward { return n.steward },
+		Steward: func() *snapshots.Steward { return n.steward },
 		Rate:    func() int64 { return config.BalanceRate.Of(live.At(n.controller.Image())) },
 	}
 	maps.Copy(deps.Operations, k.Operations())

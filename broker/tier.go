@@ -9,18 +9,18 @@ import (
 
 	"blumfeld/broker/api"
 	"blumfeld/broker/config"
-	"blumfeld/broker/internal/steward"
 	"blumfeld/broker/settings"
 	"blumfeld/broker/throttle"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/backoff"
-	"blumfeld/internal/tier/keeper"
+	"blumfeld/internal/tier/snapshots"
+	"blumfeld/internal/tier/uploader"
 )
 
 // addTier prepares the work for tiered topics. It is also needed without a bucket, because their retention is a part of it.
 func (n *node) addTier(deps *api.Deps, live *settings.Live) {
 	quota := throttle.NewQuota(throttle.Unlimited)
-	n.keeper = keeper.New(keeper.Options{
+	n.keeper = uploader.New(uploader.Options{
 		NodeID: deps.NodeID, BrokerEpoch: n.cluster.Epoch, Set: deps.Partitions, Controller: n.controller,
 		Bucket: n.bucket, Proved: n.prover.MayWrite, ReadOnly: config.TierReadOnly.Of(n.Values),
 		Policy: live.Tier,
@@ -51,8 +51,8 @@ func (n *node) addTier(deps *api.Deps, live *settings.Live) {
 
 // stopUploads gives the bucket what it lacks when the broker is told to stop. Its zero value does nothing.
 type stopUploads struct {
-	keeper  *keeper.Keeper
-	steward *steward.Steward
+	keeper  *uploader.Keeper
+	steward *snapshots.Steward
 	left    time.Duration // of blumfeld.tier.stop.ms
 }
 

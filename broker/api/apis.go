@@ -21,7 +21,7 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
 	"blumfeld/internal/private"
-	"blumfeld/internal/tier/keeper"
+	"blumfeld/internal/tier/uploader"
 	"blumfeld/protocol"
 	"blumfeld/security/acl"
 	"blumfeld/security/quota"
@@ -31,7 +31,7 @@ import (
 // Deps holds the dependencies of the handlers. It does not change after the first
 // request.
 type Deps struct {
-	Tier *keeper.Keeper // nil if the node is only a controller
+	Tier *uploader.Keeper // nil if the node is only a controller
 
 	NodeID int32
 	// InterBrokerListener is the name of the listener on which this broker connects to others, and expects them.

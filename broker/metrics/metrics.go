@@ -23,8 +23,8 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/tier/keeper"
 	"blumfeld/internal/tier/reader"
+	"blumfeld/internal/tier/uploader"
 	"blumfeld/internal/verdict"
 	"blumfeld/logstore"
 )
@@ -52,7 +52,7 @@ type Broker struct {
 	Shares      *leader.Leader
 	ShareStates *router.Router
 	Others      *peer.Brokers
-	Keeper      *keeper.Keeper
+	Keeper      *uploader.Keeper
 	Reader      *reader.Reader
 	Facts       func(sees func(topic string) bool) verdict.Facts // what the broker knows without a request
 	Mirrors     func(sees func(topic string) bool) []mirror.Condition

@@ -17,7 +17,7 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 	"blumfeld/internal/tier"
-	"blumfeld/internal/tier/estate"
+	"blumfeld/internal/tier/catalog"
 	"blumfeld/logstore/vfs"
 )
 
@@ -47,7 +47,7 @@ func TakeOver(ctx context.Context, o Options, out io.Writer) (done bool, err err
 		return false, cmp.Or(err, fmt.Errorf("this node belongs to cluster %s, of which the bucket has nothing: check --tier, "+
 			"or give a new machine an empty directory with --log-dirs", c.ID))
 	}
-	if s, _, err := c.Load(ctx, estate.MetadataPart); err != nil {
+	if s, _, err := c.Load(ctx, catalog.MetadataPart); err != nil {
 		return false, err
 	} else if s != nil {
 		if saved, err := checkBackup(ctx, bytes.NewReader(s.Body)); err != nil || saved.lineage != own.lineage {

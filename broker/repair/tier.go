@@ -17,7 +17,7 @@ import (
 	"blumfeld/controller/store"
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/tier"
-	"blumfeld/internal/tier/estate"
+	"blumfeld/internal/tier/catalog"
 )
 
 // ErrIncomplete means that the metadata is rebuilt, but without what damaged objects had.
@@ -28,14 +28,14 @@ var ErrIncomplete = errors.New("all else is back, and this cluster only reads th
 type comeback struct {
 	*stopped
 	out     io.Writer
-	cluster estate.Cluster
+	cluster catalog.Cluster
 	file    *metadata.Image // of the backup; nil for Recover
 	owner   tier.Owner
 
-	snapshot *estate.Snapshot // of the metadata; nil if there is none
-	saved    contents         // of the snapshot
-	parts    []*estate.Snapshot
-	topics   map[[16]byte]estate.Topic
+	snapshot *catalog.Snapshot // of the metadata; nil if there is none
+	saved    contents          // of the snapshot
+	parts    []*catalog.Snapshot
+	topics   map[[16]byte]catalog.Topic
 	damaged  []error
 
 	// alone means that no other broker is expected to have logs. Then this one gets all partitions, and the offsets from the bucket.
@@ -74,8 +74,8 @@ func (n *stopped) findCluster(ctx context.Context, file *metadata.Image, out io.
 	return c, nil
 }
 
-func (o Options) ownCluster(ctx context.Context, id string) (c estate.Cluster, exists bool, err error) {
-	switch c = (estate.Cluster{Bucket: o.Bucket, ID: id}); {
+func (o Options) ownCluster(ctx context.Context, id string) (c catalog.Cluster, exists bool, err error) {
+	switch c = (catalog.Cluster{Bucket: o.Bucket, ID: id}); {
 	case o.Files.TakeOver && config.TierReadOnly.Of(o.Values):
 		return c, false, fmt.Errorf("--take-over contradicts %s", config.TierReadOnly.Name())
 	case cmp.Or(o.Files.Cluster, id) != id:
@@ -102,7 +102,7 @@ func (o Options) chooseCluster(ctx context.Context) (string, error) {
 			return id, err
 		}
 	}
-	ids, err := estate.Clusters(ctx, o.Bucket)
+	ids, err := catalog.Clusters(ctx, o.Bucket)
 	switch {
 	case err != nil:
 		return "", err
@@ -113,7 +113,7 @@ func (o Options) chooseCluster(ctx context.Context) (string, error) {
 	}
 	for i, id := range ids {
 		ids[i] = fmt.Sprintf("%q", id)
-		if s, _, _ := (estate.Cluster{Bucket: o.Bucket, ID: id}).Load(ctx, estate.MetadataPart); s != nil {
+		if s, _, _ := (catalog.Cluster{Bucket: o.Bucket, ID: id}).Load(ctx, catalog.MetadataPart); s != nil {
 			if saved, err := checkBackup(ctx, bytes.NewReader(s.Body)); err == nil {
 				ids[i] += fmt.Sprintf(" (%d topics, changed at %s)", topicsIn(saved.image), clock(s.Time))
 			}
@@ -145,7 +145,7 @@ func (c *comeback) read(ctx context.Context) (err error) {
 		return err
 	}
 	slices.Sort(parts)
-	snapshots, damaged := make([]*estate.Snapshot, len(parts)), make([][]error, len(parts))
+	snapshots, damaged := make([]*catalog.Snapshot, len(parts)), make([][]error, len(parts))
 	if err := bucket.Each(ctx, len(parts), bucket.MaxRequests, func(ctx context.Context, i int) (err error) {
 		snapshots[i], damaged[i], err = c.cluster.Load(ctx, parts[i])
 		return err
@@ -155,7 +155,7 @@ func (c *comeback) read(ctx context.Context) (err error) {
 	for i, s := range snapshots {
 		switch c.damaged = append(c.damaged, damaged[i]...); {
 		case s == nil:
-		case parts[i] != estate.MetadataPart:
+		case parts[i] != catalog.MetadataPart:
 			c.parts = append(c.parts, s)
 		default:
 			c.snapshot = s
@@ -167,9 +167,9 @@ func (c *comeback) read(ctx context.Context) (err error) {
 	topics, err := c.cluster.TopicsSince(ctx, c.known)
 	c.saved.deletions = slices.DeleteFunc(c.saved.deletions, func(d metadata.TierDeletion) bool { return d.Generation != c.saved.image.TierOwner().Generation })
 	for _, d := range c.saved.deletions {
-		topics = append(topics, estate.Topic{ID: d.Topic, History: d.History, Deleted: true})
+		topics = append(topics, catalog.Topic{ID: d.Topic, History: d.History, Deleted: true})
 	}
-	c.topics = estate.Latest(topics)
+	c.topics = catalog.Latest(topics)
 	return err
 }
 
@@ -216,13 +216,13 @@ func (c *comeback) fill(ctx context.Context, own func(context.Context, *stopped)
 }
 
 // part returns the topic of a snapshot, unless this belongs to an earlier one.
-func (c *comeback) part(s *estate.Snapshot) (*metadata.Topic, bool) {
+func (c *comeback) part(s *catalog.Snapshot) (*metadata.Topic, bool) {
 	t, ok := c.controller.Image().Topic(s.Topic)
 	return t, ok && metadata.FormatID(t.ID) == s.TopicID && s.Partition >= 0 && int(s.Partition) < len(t.Partitions)
 }
 
 // current reports whether a snapshot of a partition belongs to a topic that was not deleted later.
-func (c *comeback) current(s *estate.Snapshot) bool {
+func (c *comeback) current(s *catalog.Snapshot) bool {
 	t, ok := c.saved.image.Topic(s.Topic)
 	return ok && metadata.FormatID(t.ID) == s.TopicID || c.snapshot == nil || s.Time >= c.snapshot.Time
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/internal/hint"
-	"blumfeld/broker/internal/steward"
 	"blumfeld/broker/replica"
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/state"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/tier/snapshots"
 	"blumfeld/logstore"
 	"blumfeld/protocol/batch"
 )
@@ -73,7 +73,7 @@ func (l lowering) end(topic [16]byte, n int32) int64 {
 
 // merge appends the saved records that are newer than those of the log. So it can be repeated.
 func (l lowering) merge(ctx context.Context, log *logstore.Log, saved []byte, epoch int32) error {
-	own, end := steward.NewFold(log.Topic()), log.Offsets().LogEnd
+	own, end := snapshots.NewFold(log.Topic()), log.Offsets().LogEnd
 	if err := replica.ReadBatches(ctx, func() *logstore.Log { return log }, end, own.Add); err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (l lowering) merge(ctx context.Context, log *logstore.Log, saved []byte, ep
 	if len(records) == 0 {
 		return nil
 	}
-	err := errors.Join(log.AppendAsFollower(steward.Batches(records, end, epoch)), log.Flush())
+	err := errors.Join(log.AppendAsFollower(snapshots.Batches(records, end, epoch)), log.Flush())
 	log.SetHighWatermark(log.Offsets().LogEnd)
 	return err
 }

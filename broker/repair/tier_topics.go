@@ -18,7 +18,7 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 	"blumfeld/internal/tier"
-	"blumfeld/internal/tier/estate"
+	"blumfeld/internal/tier/catalog"
 	"blumfeld/logstore"
 )
 
@@ -61,7 +61,7 @@ func (c *comeback) bringTopics(ctx context.Context, f *findings) error {
 			}
 		}
 	}
-	for _, found := range slices.SortedFunc(maps.Values(c.topics), func(a, b estate.Topic) int {
+	for _, found := range slices.SortedFunc(maps.Values(c.topics), func(a, b catalog.Topic) int {
 		return cmp.Or(cmp.Compare(c.lastSeen(b.ID), c.lastSeen(a.ID)), slices.Compare(a.ID[:], b.ID[:]))
 	}) {
 		if err := c.bringTopic(ctx, found, logs); err != nil {
@@ -85,7 +85,7 @@ func (c *comeback) bringTopics(ctx context.Context, f *findings) error {
 }
 
 // bringTopic adds a topic that only the bucket has. Of two with one name, the later one wins.
-func (c *comeback) bringTopic(ctx context.Context, found estate.Topic, logs map[string][16]byte) error {
+func (c *comeback) bringTopic(ctx context.Context, found catalog.Topic, logs map[string][16]byte) error {
 	image := c.controller.Image()
 	if _, ok := image.TopicByID(found.ID); ok || found.Deleted || len(found.Partitions) == 0 {
 		c.damaged = append(c.damaged, found.Damaged...)

@@ -8,13 +8,13 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/bucket/buckettest"
-	"blumfeld/internal/tier/keeper"
+	"blumfeld/internal/tier/uploader"
 )
 
 // copier makes the uploads of a partition in one leader epoch, and checks what they wait for.
 type copier struct {
 	p         *process
-	keeper    *keeper.Keeper
+	keeper    *uploader.Keeper
 	partition *replica.Partition
 	place     place
 	epoch     int32

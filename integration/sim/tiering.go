@@ -12,9 +12,9 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/bucket/buckettest"
-	"blumfeld/internal/tier/estate"
-	"blumfeld/internal/tier/keeper"
+	"blumfeld/internal/tier/catalog"
 	remote "blumfeld/internal/tier/reader"
+	"blumfeld/internal/tier/uploader"
 	"blumfeld/logstore"
 )
 
@@ -37,7 +37,7 @@ type tiering struct {
 	throttledUntil time.Duration
 
 	// The following values differ from seed to seed.
-	policy                   keeper.Policy
+	policy                   uploader.Policy
 	objectBytes, pageEntries int
 	interval                 time.Duration
 }
@@ -64,15 +64,15 @@ func (c *cluster) newTiering() *tiering {
 	c.calm /= time.Duration(1 + c.rng.IntN(2))
 	return &tiering{
 		written: make(map[string]string), on: true,
-		policy: keeper.Policy{
+		policy: uploader.Policy{
 			DeleteOnDisable: true, Within: time.Duration(100+c.rng.IntN(2000)) * ms,
-			Total: keeper.Limits{Ms: limit(4, 15_000), Bytes: limit(4, 20_000)}, Local: keeper.Limits{Ms: limit(1, 3000), Bytes: limit(2, 3000)},
+			Total: uploader.Limits{Ms: limit(4, 15_000), Bytes: limit(4, 20_000)}, Local: uploader.Limits{Ms: limit(1, 3000), Bytes: limit(2, 3000)},
 		},
 		objectBytes: 200 + c.rng.IntN(2000), pageEntries: 2 + c.rng.IntN(4), interval: time.Duration(100+c.rng.IntN(500)) * ms,
 	}
 }
 
-func (t *tiering) estate() estate.Cluster { return estate.Cluster{Bucket: &t.bucket, ID: clusterID} }
+func (t *tiering) estate() catalog.Cluster { return catalog.Cluster{Bucket: &t.bucket, ID: clusterID} }
 
 func enabled(t *metadata.Topic) bool { return t.Configs[tierSwitch] == "true" }
 
@@ -96,9 +96,9 @@ func (p *process) readTier(o *replica.SetOptions) {
 // keepTier runs the keeper and the janitor of a process.
 func (p *process) keepTier(logger *slog.Logger) {
 	c, t, b := p.c, p.c.tiering, p.prover.Guard()
-	k := keeper.New(keeper.Options{
+	k := uploader.New(uploader.Options{
 		NodeID: p.node.id, BrokerEpoch: func() int64 { return p.epoch }, Set: p.set, Controller: p.controller, Bucket: b, Proved: p.prover.MayWrite,
-		Policy: func(_ *metadata.Image, topic *metadata.Topic) keeper.Policy {
+		Policy: func(_ *metadata.Image, topic *metadata.Topic) uploader.Policy {
 			p.allowExpiry() // each decision of the keeper begins here
 			policy := t.policy
 			policy.Enabled = enabled(topic)
@@ -155,7 +155,7 @@ func (p *process) keepTier(logger *slog.Logger) {
 			}
 		}
 	})
-	janitor := estate.Janitor{Cluster: estate.Cluster{Bucket: b, ID: clusterID}, Controller: p.controller}
+	janitor := catalog.Janitor{Cluster: catalog.Cluster{Bucket: b, ID: clusterID}, Controller: p.controller}
 	p.every(2*time.Second, func() {
 		for _, h := range p.hosted() {
 			_, _ = h.Log().Retain(c.recordTime().UnixMilli()) // the next round tries again

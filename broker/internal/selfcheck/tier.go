@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"blumfeld/broker/config"
-	"blumfeld/broker/internal/steward"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/private"
 	"blumfeld/internal/tier"
 	"blumfeld/internal/tier/identity"
-	"blumfeld/internal/tier/keeper"
 	"blumfeld/internal/tier/reader"
+	"blumfeld/internal/tier/snapshots"
+	"blumfeld/internal/tier/uploader"
 	"blumfeld/internal/verdict"
 	"blumfeld/security/acl"
 )
@@ -33,9 +33,9 @@ type Tier struct {
 	Values  config.Values
 	Image   func() *metadata.Image
 	Prover  *identity.Prover
-	Keeper  *keeper.Keeper
+	Keeper  *uploader.Keeper
 	Reader  *reader.Reader
-	Steward *steward.Steward
+	Steward *snapshots.Steward
 }
 
 // Describe is the handler of private.DescribeTier.
@@ -112,8 +112,8 @@ func (f failures) report(v *verdict.Verdict, text, effect string) {
 }
 
 func (t Tier) checkUploads(v *verdict.Verdict, sees Sees) {
-	all := slices.DeleteFunc(t.Keeper.Status(), func(s keeper.Status) bool { return !sees(s.Topic) })
-	slices.SortFunc(all, func(a, b keeper.Status) int {
+	all := slices.DeleteFunc(t.Keeper.Status(), func(s uploader.Status) bool { return !sees(s.Topic) })
+	slices.SortFunc(all, func(a, b uploader.Status) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	var failing, deleting, lost failures
@@ -146,7 +146,7 @@ func (t Tier) checkUploads(v *verdict.Verdict, sees Sees) {
 }
 
 // giveUpManifest returns the trim of all uploads if the error is about their manifest. For a page it would delete too much.
-func (t Tier) giveUpManifest(s keeper.Status) []verdict.Command {
+func (t Tier) giveUpManifest(s uploader.Status) []verdict.Command {
 	image := t.Image()
 	if topic, ok := image.Topic(s.Topic); ok {
 		if at := image.Tier(topic.ID, s.Partition); at.HasRecords() && strings.Contains(s.Err.Error(), tier.Folder("").Key(at.Stamp, tier.KindManifest)) {

@@ -7,10 +7,10 @@ import (
 	"encoding/json"
 	"log/slog"
 
-	"blumfeld/broker/internal/steward"
 	"blumfeld/broker/peer"
 	"blumfeld/broker/replica"
 	"blumfeld/internal/private"
+	"blumfeld/internal/tier/snapshots"
 	"blumfeld/internal/verdict"
 	"blumfeld/logstore"
 	"blumfeld/security/acl"
@@ -21,8 +21,8 @@ type Keeper struct {
 	NodeID  int32
 	Set     *replica.Set
 	Connect func(broker int32) *peer.Peer
-	Rate    func() int64            // the bytes that leaders may read for a proof, per second
-	Steward func() *steward.Steward // has the strays in the bucket
+	Rate    func() int64              // the bytes that leaders may read for a proof, per second
+	Steward func() *snapshots.Steward // has the strays in the bucket
 	Logger  *slog.Logger
 }
 

@@ -15,7 +15,7 @@ import (
 	"blumfeld/internal/backoff"
 	"blumfeld/internal/bucket/buckettest"
 	"blumfeld/internal/tier"
-	"blumfeld/internal/tier/keeper"
+	"blumfeld/internal/tier/uploader"
 	"blumfeld/logstore"
 	"blumfeld/logstore/vfs"
 	"blumfeld/protocol/batch"
@@ -28,7 +28,7 @@ type site struct {
 	p      *replica.Partition
 	set    *replica.Set
 	c      *controller.Controller
-	keeper *keeper.Keeper
+	keeper *uploader.Keeper
 	bucket *buckettest.Mem // its hooks apply only to the reader
 }
 
@@ -61,12 +61,12 @@ func newSite(t *testing.T, objectBytes, pageEntries int, o Options) *site {
 	s.set.Apply(image)
 	s.p, err = s.set.Get("t", 0)
 	s.must(err)
-	none := keeper.Limits{Ms: -1, Bytes: -1}
-	s.keeper = keeper.New(keeper.Options{
+	none := uploader.Limits{Ms: -1, Bytes: -1}
+	s.keeper = uploader.New(uploader.Options{
 		NodeID: 1, BrokerEpoch: func() int64 { return 1 }, Set: s.set, Controller: s.c, Bucket: s.bucket.View(),
 		Interval: time.Second, PageEntries: pageEntries, ObjectBytes: objectBytes, Now: time.Now, Logger: logger,
-		Policy: func(*metadata.Image, *metadata.Topic) keeper.Policy {
-			return keeper.Policy{Enabled: true, Total: none, Local: none}
+		Policy: func(*metadata.Image, *metadata.Topic) uploader.Policy {
+			return uploader.Policy{Enabled: true, Total: none, Local: none}
 		},
 	})
 	s.upload(0)

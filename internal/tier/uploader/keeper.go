@@ -1,0 +1,146 @@
+// Package uploader owns what a leader does for a tiered partition: uploads, retention over both tiers, and the deletion of garbage. It must
+// not know requests, or how records are read back. Package tier has the order of its writes.
+//
+// [Keeper.Copy], [Keeper.Sweep] and [Keeper.Trim] do not wait for each other. They have no timers and goroutines, so the simulation can call them.
+package uploader
+
+import (
+	"context"
+	"log/slog"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/broker/replica"
+	"blumfeld/controller"
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/bucket"
+	"blumfeld/internal/tier"
+)
+
+// Options configures a Keeper.
+type Options struct {
+	NodeID      int32
+	BrokerEpoch func() int64
+	Set         *replica.Set
+	Controller  *controller.Controller
+	Bucket      bucket.Store
+	ReadOnly    bool // this broker must not change the bucket, whatever the metadata says
+	Policy      func(*metadata.Image, *metadata.Topic) Policy
+	// Proved returns nil if Bucket is known to be the cluster's store. It can be nil.
+	Proved func(context.Context) error
+	// Throttle waits until so many bytes may be uploaded. It can be nil.
+	Throttle func(ctx context.Context, bytes int) error
+	Rest     func()        // leaves the processor to requests for a moment; can be nil
+	Interval time.Duration // remote.log.manager.task.interval.ms
+	Copiers  func() int    // remote.log.manager.copier.thread.pool.size
+
+	ObjectBytes int // 0: 32 MiB, which needs no upload in parts
+	PageEntries int // 0: 64
+
+	Now    func() time.Time
+	Logger *slog.Logger
+}
+
+// Keeper serves the tiered partitions that one broker leads.
+type Keeper struct {
+	o        Options
+	sequence atomic.Int64
+	// Uploaded counts the bytes of records, and Failures the calls of Copy and Sweep that have failed.
+	Uploaded, Failures atomic.Int64
+
+	mu    sync.Mutex // also guards the shared fields of the terms
+	terms map[*replica.Partition]*term
+	runner
+}
+
+// New returns a keeper, which does nothing until [Keeper.Apply] gets a tiered topic.
+func New(o Options) *Keeper {
+	if o.ObjectBytes == 0 {
+		o.ObjectBytes = 32 << 20
+	}
+	if o.PageEntries == 0 {
+		o.PageEntries = 64
+	}
+	k := &Keeper{o: o, terms: make(map[*replica.Partition]*term)}
+	k.sequence.Store(max(o.Now().UnixMilli(), 0)) // both epochs can repeat after all machines have returned to a snapshot
+	return k
+}
+
+// OwnsStart reports whether a deletion must go through DeleteRecords. That includes a tier that is off, even without a pointer: after a restore
+// the bucket can have a newer manifest, which must not bring deleted records back. The Keeper can be nil.
+func (k *Keeper) OwnsStart(p *replica.Partition) bool {
+	if k == nil {
+		return false
+	}
+	if at := p.Tier(); p.Log().Config().Tiered || at.Live() || at.Off || at.Start > 0 {
+		return true
+	}
+	image := k.o.Controller.Image()
+	topic, ok := image.TopicByID(p.TopicID())
+	_, absent := k.o.Bucket.(bucket.Absent)
+	return ok && !absent && image.Format() >= metadata.Format5 && k.o.Policy(image, topic).DeleteOnDisable
+}
+
+// DeleteRecords moves the start of a tiered partition for good. It does not need the bucket.
+func (k *Keeper) DeleteRecords(ctx context.Context, p *replica.Partition, leaderEpoch int32, offset int64) error {
+	if offset <= p.Tier().Start {
+		return nil
+	}
+	return k.move(ctx, p, leaderEpoch, leaderEpoch, func(at tier.Pointer) (tier.Pointer, error) {
+		at.Start = max(at.Start, offset)
+		return at, nil
+	})
+}
+
+func (k *Keeper) move(ctx context.Context, p *replica.Partition, epoch, nextEpoch int32, edit pointerEdit) error {
+	return k.o.Controller.MoveTier(ctx, p.TopicID(), p.ID(), epoch, nextEpoch, k.inEdition(p, edit))
+}
+
+type pointerEdit = func(tier.Pointer) (tier.Pointer, error)
+
+func (k *Keeper) inEdition(p *replica.Partition, edit pointerEdit) pointerEdit {
+	return func(at tier.Pointer) (tier.Pointer, error) {
+		if k.o.Controller.Image().Edition(p.TopicID(), p.ID()) != p.Edition() { // after a deletion, the id and the epoch can both return
+			return at, kerr.FencedLeaderEpoch
+		}
+		return edit(at)
+	}
+}
+
+// Status says how the uploads of a partition are doing.
+type Status struct {
+	Topic     string
+	Partition int32
+	Pending   int64         // bytes that are not uploaded
+	Late      time.Duration // for so long the oldest stable one of them has waited beyond Policy.Within
+	Err       error         // of the last attempt; it can be tier.ErrReadOnly
+	Failing   time.Duration // for so long all attempts have failed
+	Deleting  bool          // Err is about the deletion of garbage, and the uploads go on
+	Unknown   string        // an object in the partition's folder that is kept, because this cluster has not written it
+}
+
+// Status returns the status of all partitions, in no order. It reads no file.
+func (k *Keeper) Status() (all []Status) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	now := k.o.Now()
+	for p, t := range k.terms {
+		s := Status{Topic: p.Topic(), Partition: p.ID(), Pending: t.pending, Unknown: t.unknown}
+		if t.behind {
+			s.Late = max(0, now.Sub(t.complete)-min(t.within, math.MaxInt64/2))
+		}
+		failed := t.copying
+		if s.Deleting = failed.err == nil && t.sweeping.err != nil; s.Deleting {
+			failed = t.sweeping
+		}
+		if s.Err = failed.err; s.Err != nil {
+			s.Failing = now.Sub(failed.failedAt)
+		}
+		all = append(all, s)
+	}
+	return all
+}
