@@ -5,14 +5,14 @@ import (
 
 	"blumfeld/broker/api"
 	"blumfeld/broker/config"
-	"blumfeld/broker/internal/mirrors"
-	"blumfeld/broker/internal/mirrors/access"
-	"blumfeld/broker/internal/mirrors/schemas"
 	"blumfeld/broker/peer"
 	"blumfeld/broker/registry"
 	"blumfeld/broker/settings"
 	"blumfeld/internal/mirror"
+	"blumfeld/internal/mirror/acls"
 	"blumfeld/internal/mirror/copier"
+	"blumfeld/internal/mirror/manager"
+	"blumfeld/internal/mirror/schemas"
 	"blumfeld/internal/mirror/source"
 )
 
@@ -24,15 +24,15 @@ func (n *node) addMirrors(deps *api.Deps, live *settings.Live, brokers *peer.Bro
 		Open: func(spec mirror.Spec, login []byte) (copier.Source, error) { return dialer.Open(spec, login) },
 	})
 	n.parts.push(n.copier.Stop)
-	acls := &access.Keeper{
+	acls := &acls.Keeper{
 		NodeID: deps.NodeID, Policy: deps.Policy, Controller: n.controller, Store: n.store, Open: dialer.Open,
 		Groups: deps.Groups, Txns: deps.Txns, PartitionOf: api.CoordinatorPartition, Brokers: brokers,
 	}
 	maps.Copy(deps.Operations, acls.Operations())
-	n.mirrors = mirrors.New(mirrors.Options{
+	n.mirrors = manager.New(manager.Options{
 		NodeID: deps.NodeID, Values: live.Current, Controller: n.controller, Store: n.store, Set: deps.Partitions, Connect: n.cluster.Peers().Broker,
 		Open: dialer.Open, Progress: n.copier.Progress, Internal: api.InternalTopic, Logger: n.Logger,
-		Steps: []mirrors.Step{acls.Step(), schemas.Step(n.Values, service), n.mirrorGroups(deps)},
+		Steps: []manager.Step{acls.Step(), schemas.Step(n.Values, service), n.mirrorGroups(deps)},
 	})
 	n.parts.push(n.mirrors.Stop)
 	maps.Copy(deps.Operations, n.mirrors.Operations())

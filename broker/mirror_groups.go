@@ -8,17 +8,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/api"
-	"blumfeld/broker/internal/mirrors"
-	"blumfeld/broker/internal/mirrors/groups"
 	"blumfeld/broker/share"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/mirror/manager"
+	"blumfeld/internal/mirror/offsets"
 	"blumfeld/internal/private"
 )
 
 // mirrorGroups returns the step that copies committed offsets, and serves its call.
-func (n *node) mirrorGroups(deps *api.Deps) mirrors.Step {
-	c := &groups.Coordinators{
+func (n *node) mirrorGroups(deps *api.Deps) manager.Step {
+	c := &offsets.Coordinators{
 		NodeID: deps.NodeID, Local: deps.Groups, Image: n.controller.Image, PartitionOf: api.CoordinatorPartition, Topic: n.offsetsTopic,
 		Call: func(ctx context.Context, broker int32, call private.Call) ([]byte, error) {
 			p := n.cluster.Peers().Broker(broker) // on a shared connection, a call that waits would delay the others

@@ -16,7 +16,6 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/broker/door"
 	"blumfeld/broker/internal/faults"
-	"blumfeld/broker/internal/mirrors"
 	"blumfeld/broker/internal/reset"
 	"blumfeld/broker/internal/selfcheck"
 	"blumfeld/broker/join"
@@ -32,6 +31,7 @@ import (
 	"blumfeld/controller/store"
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/mirror/copier"
+	"blumfeld/internal/mirror/manager"
 	"blumfeld/internal/tier/identity"
 	"blumfeld/internal/tier/reader"
 	"blumfeld/internal/tier/snapshots"
@@ -71,7 +71,7 @@ type node struct {
 	steward      *snapshots.Steward // nil without a bucket
 	lastUploads  stopUploads
 	copier       *copier.Copier
-	mirrors      *mirrors.Manager
+	mirrors      *manager.Manager
 	reader       *reader.Reader
 	controller   *controller.Controller
 	following    atomic.Pointer[controller.Controller] // `controller`, for goroutines that begin before it exists

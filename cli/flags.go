@@ -15,8 +15,8 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/broker/config/provider"
 	"blumfeld/cli/container"
-	"blumfeld/cli/internal/mirrors"
 	"blumfeld/cli/secure"
+	"blumfeld/internal/mirror/mirrorcmd"
 )
 
 // options is the parsed command line.
@@ -55,7 +55,7 @@ type flags struct {
 	temporary  bool
 	secure     bool
 	join       joinFlags
-	sample     mirrors.Sample
+	sample     mirrorcmd.Sample
 	file       string
 	container  bool
 	tier       string

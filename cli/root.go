@@ -19,12 +19,12 @@ import (
 	"blumfeld/cli/group"
 	"blumfeld/cli/internal/checkup"
 	"blumfeld/cli/internal/faults"
-	"blumfeld/cli/internal/mirrors"
 	"blumfeld/cli/kafkatools"
 	"blumfeld/cli/records"
 	"blumfeld/cli/schemas"
 	"blumfeld/cli/terminal"
 	"blumfeld/cli/topic"
+	"blumfeld/internal/mirror/mirrorcmd"
 )
 
 // Run executes the command line of the process and returns the exit code. Under the name of one of Kafka's tools, the program is that tool.
@@ -86,7 +86,7 @@ func clusterCommands(c *call.Call) []*cobra.Command {
 	commands = append(commands, group.Command(c))
 
 	// cluster:
-	commands = append(commands, cluster.Command(c), checkup.Command(c), mirrors.Command(c))
+	commands = append(commands, cluster.Command(c), checkup.Command(c), mirrorcmd.Command(c))
 
 	commands = append(commands, faults.Command(c), faults.ResetCommand(c))
 

@@ -19,9 +19,9 @@ import (
 // import both.
 var allowed = map[string][]string{
 	"":                         {"cli"},
-	"cli":                      {"cli/internal/mirrors", "cli/internal/checkup", "broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/internal/clientfile", "cli/internal/faults", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/units", "internal/version", "logstore/vfs", "security/jaas", "internal/textfile", "internal/escape"}, // cli opens the store for the broker. A temporary broker never syncs its files
-	"cli/container":            {"broker/config", "broker/kafkadir", "security/certs", "security/jaas", "security/sasl", "internal/textfile"},                                                                                                                                                                                                                                                                                                                                                                                                            // kafkadir reads the node id of existing data
-	"broker":                   {"broker/internal/mirrors/access", "broker/share", "broker/internal/mirrors/schemas", "broker/internal/mirrors", "broker/internal/mirrors/groups", "internal/mirror", "internal/mirror/copier", "internal/mirror/source", "internal/tier/snapshots", "internal/bucket", "internal/bucket/folder", "internal/bucket/s3", "internal/tier/uploader", "internal/tier/reader", "broker/internal/reset", "internal/fault", "broker/internal/faults", "broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/mend", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota", "internal/tier/identity"},
+	"cli":                      {"internal/mirror/mirrorcmd", "cli/internal/checkup", "broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/internal/clientfile", "cli/internal/faults", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/units", "internal/version", "logstore/vfs", "security/jaas", "internal/textfile", "internal/escape"}, // cli opens the store for the broker. A temporary broker never syncs its files
+	"cli/container":            {"broker/config", "broker/kafkadir", "security/certs", "security/jaas", "security/sasl", "internal/textfile"},                                                                                                                                                                                                                                                                                                                                                                                                                 // kafkadir reads the node id of existing data
+	"broker":                   {"internal/mirror/acls", "broker/share", "internal/mirror/schemas", "internal/mirror/manager", "internal/mirror/offsets", "internal/mirror", "internal/mirror/copier", "internal/mirror/source", "internal/tier/snapshots", "internal/bucket", "internal/bucket/folder", "internal/bucket/s3", "internal/tier/uploader", "internal/tier/reader", "broker/internal/reset", "internal/fault", "broker/internal/faults", "broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/mend", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota", "internal/tier/identity"},
 	"compat/security":          {"compat/broker", "compat/kafka", "compat/report", "integration/process"},
 	"cli/secure":               {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "internal/atomicfile", "logstore/vfs", "security/certs", "security/jaas", "security/sasl", "internal/textfile"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
 	"cli/access":               {"admin", "cli/call", "cli/internal/clientfile", "cli/terminal", "internal/units", "security/acl"},
@@ -52,7 +52,7 @@ var allowed = map[string][]string{
 	"internal/mirror/copier":   {"broker/replica", "controller", "controller/metadata", "internal/mirror", "protocol/batch"},
 	"internal/tier":            {"internal/bucket"},
 	"internal/tier/reader":     {"broker/replica", "internal/bucket", "internal/tier", "logstore", "protocol/batch"},
-	"broker/internal/mirrors":  {"broker/config", "broker/peer", "broker/replica", "controller", "controller/metadata", "controller/store", "internal/listoffsets", "internal/mirror", "internal/mirror/copier", "internal/mirror/source", "internal/private", "security/acl"},
+	"internal/mirror/manager":  {"broker/config", "broker/peer", "broker/replica", "controller", "controller/metadata", "controller/store", "internal/listoffsets", "internal/mirror", "internal/mirror/copier", "internal/mirror/source", "internal/private", "security/acl"},
 	"internal/tier/snapshots":  {"broker/config", "broker/registry", "broker/replica", "broker/share", "broker/share/state", "controller", "controller/metadata", "controller/store", "internal/bucket", "internal/tier", "internal/tier/catalog", "protocol/batch"},
 	"internal/tier/identity":   {"controller", "controller/metadata", "internal/bucket", "internal/tier"},
 	"internal/tier/catalog":    {"controller", "controller/metadata", "internal/bucket", "internal/tier"},
@@ -96,7 +96,7 @@ var allowed = map[string][]string{
 	"internal/sickness":         {"internal/wire"},
 	"broker/internal/diskwatch": {"internal/sickness", "logstore/vfs"},
 	// hint compares the mark in the log directories with the store, and moves the counters of old metadata ahead.
-	"broker/internal/mirrors/groups": {"broker/internal/mirrors", "controller/group", "controller/metadata", "internal/mirror", "internal/private"},
+	"internal/mirror/offsets": {"internal/mirror/manager", "controller/group", "controller/metadata", "internal/mirror", "internal/private"},
 
 	"broker/internal/hint": {"internal/mirror", "broker/inventory", "controller", "controller/metadata", "controller/store", "controller/txn"},
 	// The pure parts of replication: the rules for the log of a follower, and the leader's view of its followers.
@@ -163,10 +163,10 @@ var allowed = map[string][]string{
 	"internal/wire":    {},
 
 	// fault is the language of fault rules, for the broker that keeps them and for the command.
-	"internal/fault":         {},
-	"broker/internal/faults": {"internal/fault"},
-	"cli/internal/mirrors":   {"admin", "cli/call", "cli/terminal", "internal/mirror", "internal/mirror/fence", "internal/private", "internal/units", "internal/verdict"},
-	"cli/internal/faults":    {"cli/call", "cli/terminal", "internal/fault"},
+	"internal/fault":            {},
+	"broker/internal/faults":    {"internal/fault"},
+	"internal/mirror/mirrorcmd": {"admin", "cli/call", "cli/terminal", "internal/mirror", "internal/mirror/fence", "internal/private", "internal/units", "internal/verdict"},
+	"cli/internal/faults":       {"cli/call", "cli/terminal", "internal/fault"},
 
 	// Each of these has one rule that several packages need.
 	"broker/internal/committed": {"logstore", "protocol/batch"}, // logstore has the type of an aborted transaction
@@ -263,9 +263,9 @@ var allowed = map[string][]string{
 	"internal/verdict/survey": {"internal/grouphistory", "admin", "internal/private", "internal/verdict"},
 	"broker/internal/strays":  {"internal/tier/snapshots", "broker/peer", "broker/replica", "controller/metadata", "internal/private", "internal/verdict", "logstore", "protocol/batch", "security/acl"},
 
-	"internal/mirror/fence":           {"admin", "internal/mirror", "internal/private", "security/acl"},
-	"broker/internal/mirrors/access":  {"broker/internal/mirrors", "broker/peer", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "internal/mirror", "internal/mirror/source", "internal/private", "security/acl"},
-	"broker/internal/mirrors/schemas": {"broker/config", "broker/internal/mirrors", "broker/registry", "controller/metadata", "internal/mirror", "internal/mirror/source", "schema/registry"},
+	"internal/mirror/fence":   {"admin", "internal/mirror", "internal/private", "security/acl"},
+	"internal/mirror/acls":    {"internal/mirror/manager", "broker/peer", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "internal/mirror", "internal/mirror/source", "internal/private", "security/acl"},
+	"internal/mirror/schemas": {"broker/config", "internal/mirror/manager", "broker/registry", "controller/metadata", "internal/mirror", "internal/mirror/source", "schema/registry"},
 
 	"broker/internal/selfcheck": {"internal/tier/identity", "internal/mirror", "internal/tier/snapshots", "internal/bucket", "internal/tier", "internal/tier/uploader", "internal/tier/reader", "admin", "broker/config", "broker/replica", "controller", "controller/metadata", "internal/private", "internal/verdict", "security/acl"},
 	"internal/verdict":          {"admin"},

@@ -1,0 +1,269 @@
+// Package acls owns the ACLs of mirrors: which of a source's are copied, which wait for a confirmation, and the record of fences. It must not
+// know how topics are copied, or credentials that can change a source.
+package acls
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/broker/peer"
+	"blumfeld/controller"
+	"blumfeld/controller/group"
+	"blumfeld/controller/metadata"
+	"blumfeld/controller/store"
+	"blumfeld/controller/txn"
+	"blumfeld/internal/mirror"
+	"blumfeld/internal/mirror/manager"
+	"blumfeld/internal/mirror/source"
+	"blumfeld/internal/private"
+	"blumfeld/security/acl"
+)
+
+// Keeper serves one broker. All its state is in the store.
+type Keeper struct {
+	NodeID      int32
+	Policy      *acl.Policy // nil: there is no authorizer
+	Controller  *controller.Controller
+	Store       store.Store
+	Open        func(spec mirror.Spec, login []byte) (*source.Client, error)
+	Groups      *group.Coordinator
+	Txns        *txn.Coordinator
+	PartitionOf func(key string, partitions int) int32 // of a coordinator
+	Brokers     *peer.Brokers
+}
+
+const (
+	maxShown    = 100
+	kindDelayed = "acls_delayed"
+)
+
+// Step returns the hooks for the manager.
+func (k *Keeper) Step() manager.Step {
+	return manager.Step{Name: "acls", Plan: k.plan, Poll: k.poll, BeforeSeal: k.beforeSeal, AfterSeal: k.prove, Delete: k.release}
+}
+
+func (k *Keeper) plan(ctx context.Context, j *manager.Job, p *mirror.Plan) error {
+	return k.follow(ctx, j, &p.Extras, true)
+}
+
+func (k *Keeper) poll(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+	return again(func() error { return k.follow(ctx, j, e, false) })
+}
+
+// beforeSeal is the last poll, so it cannot leave anything to the next.
+func (k *Keeper) beforeSeal(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+	if j.Source == nil {
+		return nil
+	}
+	err := k.poll(ctx, j, e)
+	if at := slices.IndexFunc(e.Warnings, func(n mirror.Note) bool { return n.Kind == kindDelayed }); at >= 0 {
+		return errors.New(e.Warnings[at].Text)
+	}
+	return err
+}
+
+// Operations returns the handlers of the calls.
+func (k *Keeper) Operations() map[private.Op]private.Handler {
+	return map[private.Op]private.Handler{private.MirrorACLs: k.serveConfirm, private.MirrorFence: k.serveFence, private.MirrorNames: k.serveNames}
+}
+
+func again(attempt func() error) (err error) {
+	for range 5 {
+		if err = attempt(); err != errOvertaken {
+			break
+		}
+	}
+	return err
+}
+
+func specOf(image *metadata.Image, name string) (mirror.Spec, error) {
+	stored, revision := image.Mirrors().Get(name)
+	if revision == 0 {
+		return mirror.Spec{}, fmt.Errorf("there is no mirror %.64q", name)
+	}
+	return mirror.Decode(stored)
+}
+
+func warn(e *mirror.Extras, kind, remedy, format string, args ...any) {
+	if n := (mirror.Note{Kind: kind, Text: fmt.Sprintf(format, args...), Remedy: remedy}); !slices.Contains(e.Warnings, n) {
+		e.Warnings = append(e.Warnings, n)
+	}
+}
+
+// follow compares the source's ACLs with ours. Unless it has read all of them, it changes nothing.
+func (k *Keeper) follow(ctx context.Context, j *manager.Job, e *mirror.Extras, onlyPlan bool) error {
+	l, err := k.open(ctx, j.Spec.Name)
+	if err != nil {
+		return err
+	}
+	theirs, err := k.read(ctx, j, e)
+	if err != nil {
+		return err
+	}
+	f, err := l.facts(ctx)
+	if err != nil {
+		return err
+	}
+	if f.source = theirs; onlyPlan {
+		f.copying = j.Topics
+	}
+	copied, waiting := len(f.copied), l.reasons()
+	if theirs != nil && k.Policy != nil {
+		if err := k.addNames(ctx, j, &f); err != nil {
+			warn(e, kindDelayed, "", "new ACLs on groups and transactional ids wait: %v", err)
+		}
+		d := decide(f)
+		if len(d.add) > 0 && tooMany(f.copied) { // a Deny can outlive the source's, so they can pile up
+			return fmt.Errorf("the mirror has copied more than %d ACLs, or %d MiB: delete some here", maxACLs, maxACLBytes>>20)
+		}
+		if copied, waiting = len(theirs)-len(d.waiting), d.waiting; !onlyPlan {
+			if err := l.carryOut(ctx, d); err != nil {
+				return err
+			}
+		}
+	} else if len(theirs) > 0 {
+		warn(e, "no_authorizer", "Start this cluster with --secure, or set authorizer.class.name.",
+			"the source has %d ACLs, but this cluster has no authorizer: they are not copied, and everybody can read the copies", len(theirs))
+	}
+	k.report(e, j, f, copied, waiting)
+	if users := missingUsers(ctx, j.Source, theirs, l.image); len(users) > 0 {
+		if e.ACLs == nil {
+			e.ACLs = new(mirror.ACLs)
+		}
+		for _, name := range users[:min(len(users), maxShown)] {
+			e.ACLs.MissingUsers = append(e.ACLs.MissingUsers, source.Text(name))
+		}
+		warn(e, "missing_users", "Add those that log in with a password: `blumfeld user create NAME`.",
+			"users of the source that have no password here (%d): %s", len(users), strings.Join(e.ACLs.MissingUsers, ", "))
+	}
+	return nil
+}
+
+// read returns the source's ACLs without our fences, or nil if the source does not show them.
+func (k *Keeper) read(ctx context.Context, j *manager.Job, e *mirror.Extras) (set, error) {
+	before, err := k.fences(ctx, j.Spec.ClusterID, "") // a fence can come or go during the read
+	if err != nil {
+		return nil, err
+	}
+	theirs, skipped, err := readACLs(ctx, j.Source)
+	switch _, final := errors.AsType[unreadable](err); {
+	case errors.Is(err, kerr.SecurityDisabled):
+		return nil, nil
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		warn(e, "acls_unread", "Give it Describe on the cluster.", "ACLs are not copied, because the login may not read them")
+		return nil, nil
+	case final:
+		warn(e, "acls_unread", "", "the source's ACLs are not copied: %v", err)
+		return nil, nil
+	case err != nil:
+		return nil, err
+	case skipped > 0:
+		warn(e, "acls_skipped", "", "%d ACLs of the source have no meaning here, and are not copied", skipped)
+	}
+	after, err := k.fences(ctx, j.Spec.ClusterID, "")
+	for _, a := range slices.Concat(before.Others, after.Others) {
+		delete(theirs, a.Binding())
+	}
+	return theirs, err
+}
+
+func (k *Keeper) report(e *mirror.Extras, j *manager.Job, f facts, copied int, waiting map[acl.Binding]string) {
+	if all := listed(waiting); copied+len(all) > 0 {
+		shown := min(len(all), maxShown)
+		e.ACLs = &mirror.ACLs{Copied: copied, Waiting: slices.Clone(all[:shown]), More: len(all) - shown}
+	}
+	if k.Policy == nil {
+		return
+	}
+	if k.Policy.AllowIfNone && len(waiting) > 0 {
+		warn(e, "acls_open", "", "with allow.everyone.if.no.acl.found, everybody can use a copy whose ACLs all wait")
+	}
+	if at := slices.IndexFunc(j.Topics, func(topic string) bool {
+		b := mirror.FenceOf(acl.Topic(topic))
+		return f.local[b] && !f.source[b]
+	}); at >= 0 { // on the way back
+		warn(e, "fenced_here", "Run `blumfeld mirror unfence` with the cluster that has set it, or use `blumfeld acl delete`.",
+			"this cluster has a fence, which denies writes to %s also after the promotion", j.Topics[at])
+	}
+}
+
+// prove tells what is stored, for a promotion that has not asked the source.
+func (k *Keeper) prove(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+	if e.ACLs != nil || k.Policy == nil {
+		return nil
+	}
+	l, f, err := k.stored(ctx, j.Spec.Name)
+	if err == nil {
+		k.report(e, j, f, len(f.copied), l.reasons())
+	}
+	return err
+}
+
+func (k *Keeper) stored(ctx context.Context, name string) (l *ledger, f facts, err error) {
+	if l, err = k.open(ctx, name); err == nil {
+		f, err = l.facts(ctx)
+	}
+	return l, f, err
+}
+
+// serveConfirm needs no source, which a standby has lost when its ACLs matter. It stores no confirmation: an ACL that goes and returns waits again.
+func (k *Keeper) serveConfirm(ctx context.Context, call private.Call, _ private.Rights) (any, []byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	var c mirror.Confirm
+	err := json.Unmarshal(call.Args, &c)
+	var result mirror.ACLs
+	if err == nil {
+		err = again(func() error { return k.confirm(ctx, c, &result) })
+	}
+	return result, nil, err
+}
+
+func (k *Keeper) confirm(ctx context.Context, c mirror.Confirm, result *mirror.ACLs) error {
+	l, f, err := k.stored(ctx, c.Name)
+	if err == nil {
+		_, err = specOf(l.image, c.Name)
+	}
+	if err != nil {
+		return err
+	}
+	f.source, f.confirmed, f.reasons = maps.Clone(f.copied), set{}, l.reasons()
+	for b, reason := range f.reasons {
+		f.source[b], f.confirmed[b] = true, reason == denyWaits
+	}
+	for _, id := range c.IDs {
+		f.confirmed[l.waiting[id].Binding()] = true
+	}
+	d := decision{waiting: f.reasons}
+	if len(c.IDs) > 0 {
+		d = decide(f)
+		err = l.carryOut(ctx, d)
+	}
+	*result = mirror.ACLs{Copied: len(f.copied) + len(d.add), Waiting: listed(d.waiting)}
+	return err
+}
+
+// release leaves the copied ACLs to this cluster if anything was promoted. Otherwise they go with the mirror.
+func (k *Keeper) release(ctx context.Context, j *manager.Job) error {
+	return again(func() error {
+		l, f, err := k.stored(ctx, j.Spec.Name)
+		if err != nil {
+			return err
+		}
+		for _, b := range slices.Backward(denialsFirst(f.copied)) {
+			if len(f.promoted) > 0 || j.Spec.Closed {
+				l.write(idOf(b), store.Delete(claimsPrefix+idOf(b)))
+			} else {
+				l.hold(b, false)
+			}
+		}
+		return l.commit(ctx)
+	})
+}

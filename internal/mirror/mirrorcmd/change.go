@@ -1,0 +1,147 @@
+package mirrorcmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"blumfeld/cli/call"
+	"blumfeld/cli/terminal"
+	"blumfeld/internal/mirror"
+	"blumfeld/internal/private"
+)
+
+// change prints `done` with the name of the mirror.
+func (m *client) change(ctx context.Context, change mirror.Change, login []byte, done string) error {
+	var spec mirror.Spec
+	change.Name = m.name
+	if err := m.do(ctx, private.ChangeMirror, change, login, &spec); err != nil {
+		return err
+	}
+	lacks := func(stored, added mirror.Patterns) bool {
+		return slices.ContainsFunc(added, func(p string) bool { return !slices.Contains(stored, p) })
+	}
+	if lacks(spec.Groups, change.Groups) || lacks(spec.ExcludeGroups, change.ExcludeGroups) {
+		return call.Errorf(call.Failed, "this broker cannot change the groups of a mirror").Try("Repeat the command after its update.")
+	}
+	return m.Print(spec, func() error { m.Printf(done, m.name); return nil })
+}
+
+func pauseCommand(c *call.Call, word, short string, paused bool) *cobra.Command {
+	done := "The mirror %s copies again.\n"
+	if paused {
+		done = "The mirror %s is paused. Resume it before the source deletes or compacts what the copy lacks.\n"
+	}
+	cmd := &cobra.Command{Use: word + " NAME", Short: short, Args: cobra.ExactArgs(1), Example: "  blumfeld mirror " + word + " old"}
+	return named(c, cmd, func(ctx context.Context, m *client, _ []string) error {
+		return m.change(ctx, mirror.Change{Paused: &paused}, nil, done)
+	})
+}
+
+func alterCommand(c *call.Call) *cobra.Command {
+	var change mirror.Change
+	var file string
+	var limit int64
+	cmd := &cobra.Command{
+		Use: "alter NAME", Short: "Change the rate, the address or the credentials, or add patterns", Args: cobra.ExactArgs(1),
+		Example: "  blumfeld mirror alter old --rate 20MB\n  blumfeld mirror alter old --from kafka2:9092 --from-config client.properties",
+	}
+	flags := cmd.Flags()
+	flags.Func("from", fromUsage+"; it must be the same cluster, and a login needs --from-config again", addresses(&change.From))
+	flags.Func("from-config", configUsage, text(&file))
+	flags.Func("rate", rateUsage, rate(&limit))
+	flags.StringArrayVar((*[]string)(&change.Exclude), "exclude", nil, "also "+excludeUsage)
+	flags.StringArrayVar((*[]string)(&change.FollowStart), "follow-start", nil, "also "+followUsage)
+	flags.StringArrayVar((*[]string)(&change.Groups), "group", nil, "copy the offsets of the groups that match this `PATTERN` or an earlier one, and no others; repeatable")
+	flags.StringArrayVar((*[]string)(&change.ExcludeGroups), "exclude-group", nil, "also "+excludeGroupUsage)
+	cmd.MarkFlagsOneRequired("from", "from-config", "rate", "exclude", "follow-start", "group", "exclude-group")
+	return named(c, cmd, func(ctx context.Context, m *client, _ []string) error {
+		login, _, err := m.login(file)
+		if err != nil {
+			return err
+		}
+		if change.NewLogin = file != ""; flags.Changed("rate") {
+			change.Rate = &limit
+		}
+		return m.change(ctx, change, login, "Changed the mirror %s.\n")
+	})
+}
+
+func resyncCommand(c *call.Call) *cobra.Command {
+	cmd := c.Asks(&cobra.Command{
+		Use: "resync NAME [TOPIC...]", Short: "Copy the stopped partitions anew, or these topics", Args: cobra.MinimumNArgs(1),
+		Example: "  blumfeld mirror resync old\n  blumfeld mirror resync old orders --dry-run",
+	})
+	dryRun := cmd.Flags().Bool("dry-run", false, dryUsage)
+	return named(c, cmd, func(ctx context.Context, m *client, topics []string) error {
+		var plan, done mirror.Resynced
+		if err := m.do(ctx, private.ResyncMirror, mirror.Resync{Name: m.name, Topics: topics}, nil, &plan); err != nil {
+			return err
+		}
+		if *dryRun || len(plan.Topics) == 0 {
+			return c.Print(plan, func() error { printResync(c.Terminal, plan); return nil })
+		}
+		if err := c.Confirm(ctx, "Copy them anew?", func(t *terminal.Terminal) { printResync(t, plan) }); err != nil {
+			return err
+		}
+		if err := m.do(ctx, private.ResyncMirror, mirror.Resync{Name: m.name, Topics: topics, Confirmed: plan.Topics}, nil, &done); err != nil {
+			return err
+		}
+		if !done.Done {
+			return call.Errorf(call.Failed, "the mirror has changed since the plan").Try("Repeat the command.")
+		}
+		return c.Print(done, func() error {
+			c.Printf("Copying partitions of %s anew. blumfeld cluster strays lists their old logs.\n", terminal.Count(len(done.Topics), "topic"))
+			return nil
+		})
+	})
+}
+
+func printResync(t *terminal.Terminal, plan mirror.Resynced) {
+	if len(plan.Topics) == 0 {
+		t.Printf("No partition has stopped. Name a topic to copy it anew.\n")
+		return
+	}
+	section(t, plan.Topics, []string{"topic", "partitions", "now"}, func(r mirror.Replaced) []any {
+		now := "read-only"
+		if r.Writable {
+			now = "WRITABLE"
+		}
+		return []any{r.Topic, r.Partitions, now}
+	})
+	t.Printf("These partitions become empty and read-only, and are copied anew. " + strayNote)
+}
+
+func deleteCommand(c *call.Call) *cobra.Command {
+	cmd := c.Asks(&cobra.Command{
+		Use: "delete NAME", Short: "Forget a mirror and its credentials; promoted topics stay", Args: cobra.ExactArgs(1), Example: "  blumfeld mirror delete old",
+	})
+	dryRun := cmd.Flags().Bool("dry-run", false, dryUsage)
+	return named(c, cmd, func(ctx context.Context, m *client, _ []string) error {
+		s, err := m.status(ctx)
+		if err != nil {
+			return err
+		}
+		if i := slices.IndexFunc(s.Topics, func(t mirror.TopicStatus) bool { return t.State != mirror.Promoted }); i >= 0 {
+			return call.Errorf(call.Failed, "the mirror still has read-only topics, such as %s", s.Topics[i].Name).
+				Try("Keep them with blumfeld mirror promote %s, which needs no source with --force, or remove them with blumfeld topic delete.", m.name)
+		}
+		plan := func(t *terminal.Terminal) {
+			printTopics(t, s.Topics)
+			printExtras(t, m.name, s.Extras)
+			t.Printf("The topics stay. The cluster forgets the credentials, and no longer warns if the source grows.\n")
+		}
+		if *dryRun {
+			return c.Print(s, func() error { plan(c.Terminal); return nil })
+		}
+		if err := c.Confirm(ctx, fmt.Sprintf("Delete the mirror %s?", m.name), plan); err != nil {
+			return err
+		}
+		if err := m.do(ctx, private.DeleteMirror, mirror.Named{Name: m.name}, nil, new(struct{})); err != nil {
+			return err
+		}
+		return c.Print(s, func() error { c.Printf("Deleted the mirror %s.\n", m.name); return nil })
+	})
+}

@@ -1,0 +1,193 @@
+// Package mirrorcmd owns the command `mirror`. It must not know how a broker copies, and it talks to a source only for a fence.
+package mirrorcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/cli/call"
+	"blumfeld/internal/backoff"
+	"blumfeld/internal/mirror"
+	"blumfeld/internal/private"
+)
+
+const (
+	// sourceTime is how long a broker may work with the source for one call.
+	sourceTime = time.Minute
+	// outage is how long a command that waits goes on without any answer.
+	outage = 2 * time.Minute
+)
+
+// Command returns the command `mirror`.
+func Command(c *call.Call) *cobra.Command {
+	return call.Family("mirror", "Copy a running Kafka with the same offsets, and move in from it",
+		createCommand(c), listCommand(c), statusCommand(c), alterCommand(c), resyncCommand(c), promoteCommand(c), deleteCommand(c), aclsCommand(c), unfenceCommand(c),
+		pauseCommand(c, "pause", "Stop copying for now", true), pauseCommand(c, "resume", "Go on copying after a pause", false))
+}
+
+// client makes the calls of one command.
+type client struct {
+	*call.Call
+	name   string // of the mirror
+	kafka  *kgo.Client
+	broker *kgo.Broker // nil: the next call looks for one
+	heard  time.Time   // the last answer to a call
+	limit  bool        // the user has given --timeout, which then also ends a wait
+}
+
+// named completes a command whose operands are a mirror, and perhaps topics.
+func named(c *call.Call, cmd *cobra.Command, run func(ctx context.Context, m *client, topics []string) error) *cobra.Command {
+	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		if cmd.ValidateArgs(append(slices.Clone(args), prefix)) != nil {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return c.Complete(cmd, args, prefix, func(ctx context.Context, _ *kadm.Client) (names []string) {
+			all, _ := (&client{Call: c}).list(ctx)
+			for _, s := range all {
+				if len(args) == 0 {
+					names = append(names, s.Spec.Name)
+				} else if s.Spec.Name == args[0] {
+					names = namesOf(s.Topics)
+				}
+			}
+			return names
+		})
+	}
+	cmd.RunE = c.Run(func(ctx context.Context, args []string) error {
+		m := &client{Call: c, name: args[0], limit: cmd.Flags().Changed("timeout")}
+		err := run(ctx, m, args[1:])
+		if refused(err) { // a refusal has only a text
+			if all, unknown := m.list(ctx); unknown == nil && !slices.ContainsFunc(all, func(s mirror.Status) bool { return s.Spec.Name == m.name }) {
+				return call.Errorf(call.NotFound, "there is no mirror %q", m.name).Try("See blumfeld mirror list.")
+			}
+		}
+		return err
+	})
+	return cmd
+}
+
+func refused(err error) bool {
+	_, ok := errors.AsType[private.Refusal](err)
+	return ok
+}
+
+// connect chooses a broker. The first is one that the user has named, so a command for localhost comes over loopback.
+func (m *client) connect(ctx context.Context) (err error) {
+	if m.kafka == nil {
+		if m.kafka, err = m.Client(kgo.RequestTimeoutOverhead(max(m.Timeout, sourceTime))); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(m.Timeout, call.DefaultTimeout))
+	defer cancel()
+	first := m.kafka.RequestSharded(ctx, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})[0]
+	if first.Err != nil {
+		return fmt.Errorf("no broker answers: %w", first.Err)
+	}
+	m.broker, m.heard = m.kafka.Broker(int(first.Meta.NodeID)), cmp.Or(m.heard, time.Now())
+	return nil
+}
+
+// Request sends a request once.
+func (m *client) Request(ctx context.Context, in kmsg.Request) (kmsg.Response, error) {
+	if m.broker == nil {
+		if err := m.connect(ctx); err != nil {
+			return nil, err
+		}
+	}
+	out, err := m.broker.Request(ctx, in)
+	if err != nil {
+		m.broker = nil
+		return nil, err
+	}
+	m.heard = time.Now()
+	return out, nil
+}
+
+// do makes a call, once.
+func (m *client) do(ctx context.Context, op private.Op, args any, login []byte, result any) error {
+	patience := max(m.Timeout, sourceTime)
+	switch op {
+	case private.ListMirrors, private.DescribeMirror:
+		patience = cmp.Or(m.Timeout, call.DefaultTimeout)
+	case private.PromoteMirror: // clients wait, and another broker can go on
+		patience = sourceTime / 2
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	_, err := private.New(op, 0, args, login).Do(func(in kmsg.Request) (kmsg.Response, error) { return m.Request(ctx, in) }, result)
+	if errors.Is(err, private.ErrNoCalls) || errors.Is(err, kerr.UnsupportedVersion) {
+		return call.Errorf(call.Failed, "this broker has no mirrors: %w", err).Try("-b names the Blumfeld that gets the copy, and --from the source.")
+	}
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return call.Errorf(call.Denied, "%w", err).
+			Try("With ACLs, mirrors need Alter on the cluster, and Describe for a look. Without them, run the command on a broker's machine with -b localhost:PORT.")
+	}
+	return err
+}
+
+func (m *client) list(ctx context.Context) ([]mirror.Status, error) {
+	var l mirror.List
+	err := m.do(ctx, private.ListMirrors, nil, nil, &l)
+	return l.Mirrors, err
+}
+
+func (m *client) status(ctx context.Context) (s mirror.Status, err error) {
+	err = m.do(ctx, private.DescribeMirror, mirror.Named{Name: m.name}, nil, &s)
+	return s, err
+}
+
+// repeat takes a step until it is done. If its broker dies, another one gets the next.
+func (m *client) repeat(ctx context.Context, step func() (done bool, err error)) error {
+	pause, end := backoff.Backoff{Min: 20 * time.Millisecond, Max: 500 * time.Millisecond}, time.Now().Add(m.Timeout)
+	for failing := false; ; {
+		done, err := step()
+		switch {
+		case err == nil && done:
+			return nil
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err != nil && (m.broker != nil || call.IsDenied(err) || time.Since(m.heard) > outage):
+			return err
+		case m.limit && time.Now().After(end):
+			return cmp.Or[error](err, call.Errorf(call.Failed, "still waiting after %v", m.Timeout).Try("Repeat the command to go on."))
+		case err != nil && !failing:
+			m.Notef("warning: %v; trying again\n", err)
+		}
+		if failing = err != nil; !pause.Wait(ctx) {
+			return ctx.Err()
+		}
+	}
+}
+
+// login reads --from-config for the brokers.
+func (m *client) login(file string) (login []byte, seeds []string, err error) {
+	if login, seeds, err = m.MirrorLogin(file); err != nil || login == nil {
+		return nil, seeds, err
+	}
+	ours, err := m.Seeds()
+	if err != nil {
+		return nil, nil, err
+	}
+	config, _ := m.Config() // Seeds has read it
+	if i := slices.IndexFunc(ours, isRemote); i >= 0 && config.TLS == nil {
+		m.Notef("warning: the credentials of %s travel to %s without TLS. Use a listener with TLS, or localhost on the broker's machine\n", file, ours[i])
+	}
+	return login, seeds, nil
+}
+
+func isRemote(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return host != "localhost" && !net.ParseIP(host).IsLoopback()
+}
