@@ -5,20 +5,20 @@ import (
 	"net/http"
 	"slices"
 
-	"blumfeld/broker/internal/faults"
 	"blumfeld/broker/peer"
 	"blumfeld/broker/server"
 	"blumfeld/broker/settings"
+	"blumfeld/internal/fault/injector"
 )
 
 // allowFaults returns the rules of this broker, or nil if its start does not allow faults.
-func (n *node) allowFaults() *faults.Set {
+func (n *node) allowFaults() *injector.Set {
 	open := slices.ContainsFunc(n.listeners, func(l *server.Listener) bool { return !l.Loopback() })
 	if n.Faults || n.Chaos != nil || n.FaultsOnLoopback && !open {
 		if n.faults != nil { // after a reset
 			return n.faults
 		}
-		n.faults = faults.New(n.Logger)
+		n.faults = injector.New(n.Logger)
 		if open && n.Values.Policy() == nil {
 			n.Logger.Warn("faults are on, and there is no authorizer: each client that can connect can make this broker fail")
 		}
@@ -36,7 +36,7 @@ func (n *node) startChaos() {
 // controls returns web.Options.Controls.
 func (n *node) controls() map[string]http.Handler {
 	return map[string]http.Handler{
-		"faults": faults.Routes{Set: n.faults, Node: settings.NodeID(n.Values), Others: n.otherBrokersFor},
+		"faults": injector.Routes{Set: n.faults, Node: settings.NodeID(n.Values), Others: n.otherBrokersFor},
 		"reset":  http.HandlerFunc(n.serveReset),
 	}
 }

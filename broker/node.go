@@ -15,7 +15,6 @@ import (
 	"blumfeld/broker/cluster"
 	"blumfeld/broker/config"
 	"blumfeld/broker/door"
-	"blumfeld/broker/internal/faults"
 	"blumfeld/broker/internal/reset"
 	"blumfeld/broker/internal/selfcheck"
 	"blumfeld/broker/join"
@@ -30,6 +29,7 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 	"blumfeld/internal/bucket"
+	"blumfeld/internal/fault/injector"
 	"blumfeld/internal/mirror/copier"
 	"blumfeld/internal/mirror/manager"
 	"blumfeld/internal/tier/identity"
@@ -53,7 +53,7 @@ type node struct {
 	ready        readiness
 	lobby        *server.Lobby     // nil on a single node
 	self         *selfcheck.Broker // nil if the node is only a controller
-	faults       *faults.Set       // nil unless the start has allowed faults
+	faults       *injector.Set     // nil unless the start has allowed faults
 	links        *links
 	tap          trace.Tap
 	configured   config.Listeners

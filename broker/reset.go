@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"blumfeld/broker/internal/faults"
 	"blumfeld/broker/internal/reset"
 	"blumfeld/broker/server"
 	"blumfeld/controller/store"
 	"blumfeld/internal/fault"
+	"blumfeld/internal/fault/injector"
 )
 
 // runSeries runs a node, and after each reset a new one.
@@ -65,23 +65,23 @@ func (n *node) serveReset(w http.ResponseWriter, r *http.Request) {
 	var err error
 	switch path := strings.Trim(r.URL.Path, "/"); {
 	case n.faults == nil:
-		faults.Answer(w, http.StatusForbidden, fault.Refusal{Code: fault.Off, Message: "only a broker for tests can be reset: " +
+		injector.Answer(w, http.StatusForbidden, fault.Refusal{Code: fault.Off, Message: "only a broker for tests can be reset: " +
 			"start one with --temporary on loopback, or with --faults on a new directory"})
 	case path != "reset" && path != "reset/keep-users":
-		faults.Refuse(w, http.StatusNotFound, errors.New("the routes are /reset and /reset/keep-users"))
+		injector.Refuse(w, http.StatusNotFound, errors.New("the routes are /reset and /reset/keep-users"))
 	case r.Method != http.MethodPost:
-		faults.Refuse(w, http.StatusMethodNotAllowed, errors.New("this route takes POST"))
+		injector.Refuse(w, http.StatusMethodNotAllowed, errors.New("this route takes POST"))
 	case r.URL.RawQuery != "" || r.ContentLength != 0: // the caller may believe that they limit the reset
-		faults.Refuse(w, http.StatusBadRequest, errors.New("this route takes no parameters and no body"))
+		injector.Refuse(w, http.StatusBadRequest, errors.New("this route takes no parameters and no body"))
 	case path == "reset":
 		err = n.askReset(w, r)
 	default:
 		if err = n.series.KeepUsers(r.Context()); err == nil {
-			faults.Answer(w, http.StatusOK, struct{}{})
+			injector.Answer(w, http.StatusOK, struct{}{})
 		}
 	}
 	if err != nil {
-		faults.Refuse(w, http.StatusConflict, err)
+		injector.Refuse(w, http.StatusConflict, err)
 	}
 }
 

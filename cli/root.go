@@ -17,13 +17,13 @@ import (
 	"blumfeld/cli/call"
 	"blumfeld/cli/cluster"
 	"blumfeld/cli/group"
-	"blumfeld/cli/internal/checkup"
-	"blumfeld/cli/internal/faults"
 	"blumfeld/cli/kafkatools"
 	"blumfeld/cli/records"
 	"blumfeld/cli/schemas"
 	"blumfeld/cli/terminal"
 	"blumfeld/cli/topic"
+	"blumfeld/internal/doctor/doctorcmd"
+	"blumfeld/internal/fault/faultcmd"
 	"blumfeld/internal/mirror/mirrorcmd"
 )
 
@@ -86,9 +86,9 @@ func clusterCommands(c *call.Call) []*cobra.Command {
 	commands = append(commands, group.Command(c))
 
 	// cluster:
-	commands = append(commands, cluster.Command(c), checkup.Command(c), mirrorcmd.Command(c))
+	commands = append(commands, cluster.Command(c), doctorcmd.Command(c), mirrorcmd.Command(c))
 
-	commands = append(commands, faults.Command(c), faults.ResetCommand(c))
+	commands = append(commands, faultcmd.Command(c), faultcmd.ResetCommand(c))
 
 	return append(commands, access.Commands(c)...)
 }

@@ -19,9 +19,9 @@ import (
 // import both.
 var allowed = map[string][]string{
 	"":                         {"cli"},
-	"cli":                      {"internal/mirror/mirrorcmd", "cli/internal/checkup", "broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/internal/clientfile", "cli/internal/faults", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/units", "internal/version", "logstore/vfs", "security/jaas", "internal/textfile", "internal/escape"}, // cli opens the store for the broker. A temporary broker never syncs its files
-	"cli/container":            {"broker/config", "broker/kafkadir", "security/certs", "security/jaas", "security/sasl", "internal/textfile"},                                                                                                                                                                                                                                                                                                                                                                                                                 // kafkadir reads the node id of existing data
-	"broker":                   {"internal/mirror/acls", "broker/share", "internal/mirror/schemas", "internal/mirror/manager", "internal/mirror/offsets", "internal/mirror", "internal/mirror/copier", "internal/mirror/source", "internal/tier/snapshots", "internal/bucket", "internal/bucket/folder", "internal/bucket/s3", "internal/tier/uploader", "internal/tier/reader", "broker/internal/reset", "internal/fault", "broker/internal/faults", "broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/mend", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota", "internal/tier/identity"},
+	"cli":                      {"internal/mirror/mirrorcmd", "internal/doctor/doctorcmd", "broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/internal/clientfile", "internal/fault/faultcmd", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/units", "internal/version", "logstore/vfs", "security/jaas", "internal/textfile", "internal/escape"}, // cli opens the store for the broker. A temporary broker never syncs its files
+	"cli/container":            {"broker/config", "broker/kafkadir", "security/certs", "security/jaas", "security/sasl", "internal/textfile"},                                                                                                                                                                                                                                                                                                                                                                                                                          // kafkadir reads the node id of existing data
+	"broker":                   {"internal/mirror/acls", "broker/share", "internal/mirror/schemas", "internal/mirror/manager", "internal/mirror/offsets", "internal/mirror", "internal/mirror/copier", "internal/mirror/source", "internal/tier/snapshots", "internal/bucket", "internal/bucket/folder", "internal/bucket/s3", "internal/tier/uploader", "internal/tier/reader", "broker/internal/reset", "internal/fault", "internal/fault/injector", "broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/mend", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota", "internal/tier/identity"},
 	"compat/security":          {"compat/broker", "compat/kafka", "compat/report", "integration/process"},
 	"cli/secure":               {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "internal/atomicfile", "logstore/vfs", "security/certs", "security/jaas", "security/sasl", "internal/textfile"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
 	"cli/access":               {"admin", "cli/call", "cli/internal/clientfile", "cli/terminal", "internal/units", "security/acl"},
@@ -38,7 +38,7 @@ var allowed = map[string][]string{
 	"broker/logdirs":           {"broker/config", "broker/internal/diskwatch", "broker/internal/writebehind", "broker/inventory", "broker/kafkadir", "broker/replica", "broker/settings", "controller", "controller/metadata", "controller/store", "logstore", "logstore/vfs"},
 	"broker/metrics":           {"internal/mirror", "internal/tier", "internal/tier/uploader", "internal/tier/reader", "admin", "broker/door", "broker/peer", "broker/replica", "broker/server", "broker/share", "broker/share/leader", "broker/share/router", "controller", "controller/group", "controller/metadata", "controller/txn", "internal/listoffsets", "internal/verdict", "internal/version", "logstore"},                                                                                                                                 // metrics only reads the numbers of these parts
 	"broker/repair":            {"internal/tier/snapshots", "internal/bucket", "internal/tier", "internal/tier/catalog", "broker/internal/committed", "broker/internal/hint", "broker/registry", "broker/api", "broker/config", "broker/kafkadir", "broker/logdirs", "broker/network", "broker/replica", "broker/settings", "broker/share", "broker/share/state", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "internal/atomicfile", "logstore", "logstore/vfs", "protocol/batch", "security/acl"}, // api has the specifications of the internal topics
-	"broker/server":            {"broker/internal/evidence", "broker/api", "broker/config", "broker/door", "broker/network", "broker/replica", "broker/trace", "broker/web", "controller/metadata", "protocol", "security/acl", "security/quota", "security/sasl"},
+	"broker/server":            {"internal/doctor/evidence", "broker/api", "broker/config", "broker/door", "broker/network", "broker/replica", "broker/trace", "broker/web", "controller/metadata", "protocol", "security/acl", "security/quota", "security/sasl"},
 	"broker/settings":          {"internal/tier/uploader", "broker/api", "broker/config", "broker/fetcher", "broker/inventory", "broker/replica", "broker/share/deadletter", "broker/share/leader", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "logstore", "logstore/vfs", "protocol/batch"}, // settings returns the options of other packages; api has the rules of dynamic configurations
 	"broker/share/service":     {"broker/api", "broker/config", "broker/peer", "broker/replica", "broker/settings", "broker/share", "broker/share/coordinator", "broker/share/deadletter", "broker/share/leader", "broker/share/router", "controller", "controller/group", "controller/metadata", "protocol/batch"},
 	"broker/trace":             {"broker/api", "broker/config", "protocol", "protocol/batch", "internal/escape"}, // config says which values are secret
@@ -61,8 +61,8 @@ var allowed = map[string][]string{
 	"internal/histogram":       {},
 	"internal/units":           {},
 	"internal/version":         {},
-	"broker/api":               {"internal/tier/uploader", "broker/internal/faults", "internal/fault", "broker/internal/evidence", "internal/doctor", "broker/config", "broker/internal/pace", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/listoffsets", "internal/private", "internal/sickness", "internal/version", "internal/wire", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
-	"broker/replica":           {"internal/tier", "broker/internal/trail", "broker/replica/follow", "broker/replica/isr", "controller/metadata", "logstore", "protocol/batch"},
+	"broker/api":               {"internal/tier/uploader", "internal/fault/injector", "internal/fault", "internal/doctor/evidence", "internal/doctor", "broker/config", "broker/internal/pace", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/listoffsets", "internal/private", "internal/sickness", "internal/version", "internal/wire", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
+	"broker/replica":           {"internal/tier", "internal/doctor/writetimes", "broker/replica/follow", "broker/replica/isr", "controller/metadata", "logstore", "protocol/batch"},
 	"broker/offsetlog":         {"broker/replica", "controller/group", "controller/metadata", "logstore", "protocol/batch"},                        // offsetlog stores the committed offsets of groups in partitions
 	"broker/markers":           {"broker/peer", "broker/replica", "controller/group", "controller/metadata", "controller/store", "controller/txn"}, // markers writes the end of a transaction to partitions and groups
 	"broker/config":            {"internal/bucket", "internal/spelling", "internal/textfile", "security/acl", "security/certs", "security/jaas", "security/login", "security/oauth", "security/quota", "security/sasl", "security/token"},
@@ -164,9 +164,9 @@ var allowed = map[string][]string{
 
 	// fault is the language of fault rules, for the broker that keeps them and for the command.
 	"internal/fault":            {},
-	"broker/internal/faults":    {"internal/fault"},
+	"internal/fault/injector":   {"internal/fault"},
 	"internal/mirror/mirrorcmd": {"admin", "cli/call", "cli/terminal", "internal/mirror", "internal/mirror/fence", "internal/private", "internal/units", "internal/verdict"},
-	"cli/internal/faults":       {"cli/call", "cli/terminal", "internal/fault"},
+	"internal/fault/faultcmd":   {"cli/call", "cli/terminal", "internal/fault"},
 
 	// Each of these has one rule that several packages need.
 	"broker/internal/committed": {"logstore", "protocol/batch"}, // logstore has the type of an aborted transaction
@@ -252,12 +252,12 @@ var allowed = map[string][]string{
 	"broker/internal/readable": {"logstore", "protocol/batch"},
 
 	// doctor judges applications. examine asks the brokers for their evidence.
-	"internal/doctor":          {"admin", "internal/grouphistory", "internal/spelling", "internal/verdict"},
-	"internal/doctor/examine":  {"admin", "internal/doctor", "internal/private"},
-	"internal/spelling":        {},
-	"broker/internal/evidence": {"broker/replica", "controller/group", "controller/metadata", "internal/doctor", "internal/grouphistory", "internal/private", "protocol/batch", "security/acl"},
-	"broker/internal/trail":    {},
-	"cli/internal/checkup":     {"admin", "cli/call", "cli/terminal", "internal/doctor", "internal/doctor/examine", "internal/verdict"},
+	"internal/doctor":            {"admin", "internal/grouphistory", "internal/spelling", "internal/verdict"},
+	"internal/doctor/examine":    {"admin", "internal/doctor", "internal/private"},
+	"internal/spelling":          {},
+	"internal/doctor/evidence":   {"broker/replica", "controller/group", "controller/metadata", "internal/doctor", "internal/grouphistory", "internal/private", "protocol/batch", "security/acl"},
+	"internal/doctor/writetimes": {},
+	"internal/doctor/doctorcmd":  {"admin", "cli/call", "cli/terminal", "internal/doctor", "internal/doctor/examine", "internal/verdict"},
 
 	// verdict judges the facts that admin reads. survey adds what each broker finds in its selfcheck.
 	"internal/verdict/survey": {"internal/grouphistory", "admin", "internal/private", "internal/verdict"},
@@ -299,7 +299,7 @@ var allowedInTests = map[string][]string{
 	"internal/mirror/copier": {"controller/store", "logstore", "logstore/epoch", "logstore/vfs"},
 	"internal/tier/uploader": {"controller/store", "logstore/vfs"},
 
-	"broker/internal/evidence": {"broker/internal/trail"},
+	"internal/doctor/evidence": {"internal/doctor/writetimes"},
 
 	"broker/internal/strays": {"logstore/vfs"},
 

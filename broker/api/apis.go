@@ -8,8 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/config"
-	"blumfeld/broker/internal/evidence"
-	"blumfeld/broker/internal/faults"
 	"blumfeld/broker/internal/pace"
 	"blumfeld/broker/replica"
 	"blumfeld/broker/share/coordinator"
@@ -20,6 +18,8 @@ import (
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
+	"blumfeld/internal/doctor/evidence"
+	"blumfeld/internal/fault/injector"
 	"blumfeld/internal/private"
 	"blumfeld/internal/tier/uploader"
 	"blumfeld/protocol"
@@ -68,7 +68,7 @@ type Deps struct {
 	Txns         *txn.Coordinator
 	Shares       *leader.Leader // the share partitions that this broker leads
 	Schemas      Schemas        // nil on a node that is only a controller
-	Faults       *faults.Set    // nil unless the start has allowed faults
+	Faults       *injector.Set  // nil unless the start has allowed faults
 	// Operations has the handlers that this node has for the table in operations.go.
 	Operations map[private.Op]private.Handler
 	// AskTxnCoordinator sends a request to the transaction coordinator on another broker. It is nil on a single node.

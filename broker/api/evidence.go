@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"blumfeld/broker/internal/evidence"
-	"blumfeld/broker/internal/faults"
 	"blumfeld/internal/doctor"
+	"blumfeld/internal/doctor/evidence"
+	"blumfeld/internal/fault/injector"
 	"blumfeld/internal/private"
 	"blumfeld/security/acl"
 )
@@ -78,6 +78,6 @@ func (o *fetchOp) noteResults() {
 
 // byRule reports whether a fault rule has caused an error, which then says nothing about the application.
 func byRule(err error) bool {
-	_, ok := errors.AsType[*faults.Error](err)
+	_, ok := errors.AsType[*injector.Error](err)
 	return ok
 }

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/broker/internal/faults"
 	"blumfeld/internal/fault"
+	"blumfeld/internal/fault/injector"
 	"blumfeld/security/acl"
 )
 
@@ -51,7 +51,7 @@ func (a *Account) handleWithFaults(ctx context.Context, api *API, d *Deps, r *Re
 
 // requestFaults are the rules for one request.
 type requestFaults struct {
-	*faults.Request
+	*injector.Request
 	connection *Account
 }
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/broker/internal/faults"
 	"blumfeld/broker/replica"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/fault/injector"
 )
 
 // A request of a session reads only the partitions that are due. A partition that had nothing to say in a response rests in the session's
@@ -50,7 +50,7 @@ type fetchTerms struct {
 	rack          string
 	version       int16
 	readCommitted bool
-	faults        *faults.Request // differs for each request, while a fault rule must see all partitions
+	faults        *injector.Request // differs for each request, while a fault rule must see all partitions
 }
 
 // The caller of the methods below holds s.mu, unless s is new and not in the cache yet.

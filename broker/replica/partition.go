@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"blumfeld/broker/internal/trail"
 	"blumfeld/broker/replica/isr"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/doctor/writetimes"
 	"blumfeld/logstore"
 	"blumfeld/protocol/batch"
 
@@ -53,12 +53,12 @@ type Partition struct {
 	commits commitQueue
 	start   startState
 	backlog backlog
-	trail   trail.Trail
+	trail   writetimes.Trail
 	turns   atomic.Pointer[turns] // nil until a producer has to keep its turn
 }
 
 // Trail returns the memory of when clients have written to this replica.
-func (p *Partition) Trail() *trail.Trail { return &p.trail }
+func (p *Partition) Trail() *writetimes.Trail { return &p.trail }
 
 // surroundings is what the partitions of a topic share.
 type surroundings struct {

@@ -19,8 +19,8 @@ import (
 
 	"blumfeld/broker/api"
 	"blumfeld/broker/door"
-	"blumfeld/broker/internal/evidence"
 	"blumfeld/broker/trace"
+	"blumfeld/internal/doctor/evidence"
 	"blumfeld/protocol"
 	"blumfeld/security/sasl"
 )

@@ -1,6 +1,6 @@
-// Package trail owns a rough memory of when the records of a partition were written, which answers without reading the log. It must not
+// Package writetimes owns a rough memory of when the records of a partition were written, which answers without reading the log. It must not
 // know logs, clients or clocks.
-package trail
+package writetimes
 
 import (
 	"slices"

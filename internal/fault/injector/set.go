@@ -1,6 +1,6 @@
-// Package faults owns the fault rules of one broker: their counts, their routes, and the choices of --chaos. It must not know Kafka's
+// Package injector owns the fault rules of one broker: their counts, their routes, and the choices of --chaos. It must not know Kafka's
 // requests, logs or coordinators: the handlers ask it at the moments at which a fault can happen, and carry the fault out.
-package faults
+package injector
 
 import (
 	"context"

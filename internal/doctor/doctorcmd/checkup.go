@@ -1,5 +1,5 @@
-// Package checkup owns the command `blumfeld doctor`. It must not know how evidence is collected or judged.
-package checkup
+// Package doctorcmd owns the command `blumfeld doctor`. It must not know how evidence is collected or judged.
+package doctorcmd
 
 import (
 	"cmp"

@@ -1,5 +1,5 @@
-// Package faults owns the commands that control a broker in a test. It must not know how a broker applies a rule.
-package faults
+// Package faultcmd owns the commands that control a broker in a test. It must not know how a broker applies a rule.
+package faultcmd
 
 import (
 	"cmp"

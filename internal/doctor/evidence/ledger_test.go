@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/broker/internal/trail"
 	"blumfeld/internal/doctor"
+	"blumfeld/internal/doctor/writetimes"
 	"blumfeld/protocol/batch"
 )
 
@@ -106,7 +106,7 @@ func TestAddresses(t *testing.T) {
 // steadyProduce returns all that a produce does for the doctor.
 func steadyProduce(l *Ledger) func() {
 	c, in, b, now := l.Open(doctor.Client{ID: "shop"}, "L", ""), new(kmsg.ProduceRequest), make(batch.Batch, batch.HeaderSize), time.Now()
-	var written trail.Trail
+	var written writetimes.Trail
 	produce := func() {
 		written.Add(now, doctor.MarkEvery, 0, 1)
 		c.Wrote(in, "orders", b, now)
