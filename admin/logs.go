@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/kafka/listoffsets"
 )
 
 // Timestamps with a special meaning for ListOffsets.

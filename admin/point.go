@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"blumfeld/internal/units"
+	"blumfeld/internal/lib/units"
 )
 
 // Point is a place in each of several partitions: an offset, or the first record since a time. The zero value is the end.

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/internal/backoff"
-	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/kafka/listoffsets"
+	"blumfeld/internal/lib/backoff"
 )
 
 const transactionTopic = "__transaction_state"

@@ -19,7 +19,7 @@ import (
 	"blumfeld/broker/throttle"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/background"
+	"blumfeld/internal/lib/background"
 	"blumfeld/security/quota"
 )
 

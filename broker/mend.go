@@ -4,7 +4,7 @@ import (
 	"blumfeld/broker/api"
 	"blumfeld/broker/internal/mend"
 	"blumfeld/broker/settings"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 )
 
 // addMender serves the checks of logs, and adds the damaged ones to the broker's report.
@@ -13,7 +13,7 @@ func (n *node) addMender(deps *api.Deps, live *settings.Live) *mend.Mender {
 		NodeID: deps.NodeID, Set: deps.Partitions, Controller: n.controller, Settings: live.Topic, Connect: n.cluster.Peers().Broker,
 		Damaged: n.dirs.Damaged(), Shed: n.keeper.Shed, Logger: n.Logger,
 	})
-	deps.Operations[private.CheckLog] = m.Serve
+	deps.Operations[rpc.CheckLog] = m.Serve
 	n.self.Checks = append(n.self.Checks, m.AddFindings)
 	return m
 }

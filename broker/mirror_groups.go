@@ -11,16 +11,16 @@ import (
 	"blumfeld/broker/share"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror/manager"
 	"blumfeld/internal/mirror/offsets"
-	"blumfeld/internal/private"
 )
 
 // mirrorGroups returns the step that copies committed offsets, and serves its call.
 func (n *node) mirrorGroups(deps *api.Deps) manager.Step {
 	c := &offsets.Coordinators{
 		NodeID: deps.NodeID, Local: deps.Groups, Image: n.controller.Image, PartitionOf: api.CoordinatorPartition, Topic: n.offsetsTopic,
-		Call: func(ctx context.Context, broker int32, call private.Call) ([]byte, error) {
+		Call: func(ctx context.Context, broker int32, call rpc.Call) ([]byte, error) {
 			p := n.cluster.Peers().Broker(broker) // on a shared connection, a call that waits would delay the others
 			defer p.Close()
 			return call.Do(func(in kmsg.Request) (kmsg.Response, error) {
@@ -33,7 +33,7 @@ func (n *node) mirrorGroups(deps *api.Deps) manager.Step {
 			return s.Start, err
 		},
 	}
-	deps.Operations[private.MirrorOffsets] = c.Serve
+	deps.Operations[rpc.MirrorOffsets] = c.Serve
 	return c.Step()
 }
 

@@ -3,7 +3,7 @@ package broker
 import (
 	"blumfeld/broker/api"
 	"blumfeld/broker/internal/selfcheck"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 )
 
 func (n *node) mirrorReport() selfcheck.Mirrors {
@@ -12,6 +12,6 @@ func (n *node) mirrorReport() selfcheck.Mirrors {
 
 // reportMirrors adds the mirrors to the broker's report, and tells which topics they have.
 func (n *node) reportMirrors(deps *api.Deps) {
-	deps.Operations[private.FindMirror] = n.mirrorReport().Find
+	deps.Operations[rpc.FindMirror] = n.mirrorReport().Find
 	n.self.Checks = append(n.self.Checks, n.mirrorReport().AddFindings)
 }

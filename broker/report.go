@@ -15,9 +15,9 @@ import (
 	"blumfeld/broker/server"
 	"blumfeld/broker/settings"
 	"blumfeld/broker/web"
-	"blumfeld/internal/background"
-	"blumfeld/internal/backoff"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
+	"blumfeld/internal/lib/background"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/internal/verdict"
 )
 
@@ -28,7 +28,7 @@ func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
 		Values: settings.NewLive(n.Values, n.controller.Image).At,
 		Checks: []func(*verdict.Verdict, selfcheck.Sees){schemas.AddFindings},
 	}
-	deps.Operations[private.ReportHealth] = n.self.Serve
+	deps.Operations[rpc.ReportHealth] = n.self.Serve
 	n.keepStrays(deps)
 	deps.KeepEvidence()
 	serveHistories(deps)

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"blumfeld/internal/background"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/background"
+	"blumfeld/internal/lib/backoff"
 )
 
 // startSample creates Config.Mirror. A single node does so before a client can create a topic of the same name, and an error ends its start.

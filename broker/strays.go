@@ -8,7 +8,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/broker/internal/strays"
 	"blumfeld/broker/settings"
-	"blumfeld/internal/background"
+	"blumfeld/internal/lib/background"
 	"blumfeld/internal/tier/snapshots"
 )
 

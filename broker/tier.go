@@ -12,7 +12,7 @@ import (
 	"blumfeld/broker/settings"
 	"blumfeld/broker/throttle"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/internal/tier/snapshots"
 	"blumfeld/internal/tier/uploader"
 )

@@ -3,12 +3,12 @@ package broker
 import (
 	"blumfeld/broker/api"
 	"blumfeld/broker/internal/selfcheck"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 )
 
 // reportTier adds tiered storage to the broker's report, and tells its sizes.
 func (n *node) reportTier(deps *api.Deps) {
 	t := selfcheck.Tier{Node: deps.NodeID, Values: n.Values, Image: n.controller.Image, Prover: n.prover, Keeper: n.keeper, Reader: n.reader, Steward: n.steward}
-	deps.Operations[private.DescribeTier] = t.Describe
+	deps.Operations[rpc.DescribeTier] = t.Describe
 	n.self.Checks = append(n.self.Checks, t.AddFindings)
 }

@@ -7,7 +7,7 @@ import (
 	"blumfeld/broker/cluster"
 	"blumfeld/broker/internal/hint"
 	"blumfeld/broker/settings"
-	"blumfeld/internal/background"
+	"blumfeld/internal/lib/background"
 )
 
 // joinAsWitness registers a broker that notices it if the metadata of its cluster is older than what it has seen.

@@ -12,7 +12,7 @@ import (
 	"blumfeld/broker"
 	"blumfeld/broker/config"
 	"blumfeld/broker/join"
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/textfile"
 )
 
 // joinFlags are the flags by which a node finds a joined cluster.

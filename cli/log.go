@@ -7,7 +7,7 @@ import (
 	"log/slog"
 
 	"blumfeld/controller/etcd"
-	"blumfeld/internal/escape"
+	"blumfeld/internal/lib/escape"
 )
 
 // logsJSON reports whether the flag or the environment asks for log lines in JSON.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/textfile"
 )
 
 // maxPassword is the limit for the size of a file with a password, in bytes.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"blumfeld/broker/config"
-	"blumfeld/internal/units"
+	"blumfeld/internal/lib/units"
 )
 
 // parseTopics returns the topics of all flags --topic and of the value of topicsVariable.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/integration/process"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // awaitCoordinators waits until all brokers serve, and all coordinators of groups and transactions have loaded their partitions. Some

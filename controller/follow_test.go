@@ -16,7 +16,7 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // TestImageFollows runs random operations. After each operation, the Image that the controller built from changes must

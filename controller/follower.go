@@ -9,7 +9,7 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // Images delivers the newest metadata to a Controller. The operations of a Controller use the newest Image for their decisions. To wait

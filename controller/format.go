@@ -10,7 +10,7 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // This file is the gate for new formats. Each node announces what its program can read. A format level or a feature level rises only

@@ -10,7 +10,7 @@ import (
 
 	"blumfeld/controller/liveness"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // ClusterOptions are the settings of a cluster with several brokers.

@@ -18,7 +18,7 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // cluster is a cluster of brokers on one store. Each broker has its own Controller. One of these Controllers is the active

@@ -12,7 +12,7 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
-	"blumfeld/internal/wire"
+	"blumfeld/internal/kafka/wire"
 )
 
 // This file has the writes of the moves that a cluster makes by itself. Only the active controller makes them, and only with Format4.

@@ -9,7 +9,7 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/security/token"
 )
 

@@ -6,7 +6,7 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/background"
+	"blumfeld/internal/lib/background"
 	"blumfeld/security/sasl"
 )
 

@@ -18,67 +18,67 @@ import (
 // two packages never import each other. Only broker and the packages in its folder may
 // import both.
 var allowed = map[string][]string{
-	"":                         {"cli"},
-	"cli":                      {"internal/mirror/mirrorcmd", "internal/doctor/doctorcmd", "broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/internal/clientfile", "internal/fault/faultcmd", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/units", "internal/version", "logstore/vfs", "security/jaas", "internal/textfile", "internal/escape"}, // cli opens the store for the broker. A temporary broker never syncs its files
-	"cli/container":            {"broker/config", "broker/kafkadir", "security/certs", "security/jaas", "security/sasl", "internal/textfile"},                                                                                                                                                                                                                                                                                                                                                                                                                          // kafkadir reads the node id of existing data
-	"broker":                   {"internal/mirror/acls", "broker/share", "internal/mirror/schemas", "internal/mirror/manager", "internal/mirror/offsets", "internal/mirror", "internal/mirror/copier", "internal/mirror/source", "internal/tier/snapshots", "internal/bucket", "internal/bucket/folder", "internal/bucket/s3", "internal/tier/uploader", "internal/tier/reader", "broker/internal/reset", "internal/fault", "internal/fault/injector", "broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/mend", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota", "internal/tier/identity"},
-	"compat/security":          {"compat/broker", "compat/kafka", "compat/report", "integration/process"},
-	"cli/secure":               {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "internal/atomicfile", "logstore/vfs", "security/certs", "security/jaas", "security/sasl", "internal/textfile"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
-	"cli/access":               {"admin", "cli/call", "cli/internal/clientfile", "cli/terminal", "internal/units", "security/acl"},
-	"security/token":           {},
-	"security/oauth":           {"security/certs", "internal/textfile"},
-	"security/quota":           {},
-	"security/login":           {"security/jaas", "security/oauth", "security/sasl"},
-	"broker/cluster":           {"broker/api", "broker/balance", "broker/cluster/member", "broker/cluster/seats", "broker/config", "broker/door", "broker/join", "broker/logdirs", "broker/network", "broker/peer", "broker/replica", "broker/server", "broker/settings", "broker/web", "controller", "controller/liveness", "controller/metadata", "controller/store", "internal/sickness", "internal/wire", "logstore", "security/acl", "security/certs"}, // cluster owns the controller listener, so it uses server
-	"broker/cluster/seats":     {},
-	"broker/join":              {"broker/config", "broker/network", "controller", "controller/metadata", "logstore/vfs", "security/certs"},              // join admits nodes through the controller
-	"broker/cluster/member":    {"broker/inventory", "broker/replica", "controller", "controller/liveness", "controller/metadata", "internal/sickness"}, // member has no clock and no connection, so that the simulation can run it
-	"broker/coordinators":      {"broker/api", "broker/config", "broker/markers", "broker/offsetlog", "broker/peer", "broker/replica", "broker/settings", "broker/share/service", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "protocol/batch"},
-	"broker/health":            {"broker/config", "broker/peer"},
-	"broker/logdirs":           {"broker/config", "broker/internal/diskwatch", "broker/internal/writebehind", "broker/inventory", "broker/kafkadir", "broker/replica", "broker/settings", "controller", "controller/metadata", "controller/store", "logstore", "logstore/vfs"},
-	"broker/metrics":           {"internal/mirror", "internal/tier", "internal/tier/uploader", "internal/tier/reader", "admin", "broker/door", "broker/peer", "broker/replica", "broker/server", "broker/share", "broker/share/leader", "broker/share/router", "controller", "controller/group", "controller/metadata", "controller/txn", "internal/listoffsets", "internal/verdict", "internal/version", "logstore"},                                                                                                                                 // metrics only reads the numbers of these parts
-	"broker/repair":            {"internal/tier/snapshots", "internal/bucket", "internal/tier", "internal/tier/catalog", "broker/internal/committed", "broker/internal/hint", "broker/registry", "broker/api", "broker/config", "broker/kafkadir", "broker/logdirs", "broker/network", "broker/replica", "broker/settings", "broker/share", "broker/share/state", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "internal/atomicfile", "logstore", "logstore/vfs", "protocol/batch", "security/acl"}, // api has the specifications of the internal topics
-	"broker/server":            {"internal/doctor/evidence", "broker/api", "broker/config", "broker/door", "broker/network", "broker/replica", "broker/trace", "broker/web", "controller/metadata", "protocol", "security/acl", "security/quota", "security/sasl"},
-	"broker/settings":          {"internal/tier/uploader", "broker/api", "broker/config", "broker/fetcher", "broker/inventory", "broker/replica", "broker/share/deadletter", "broker/share/leader", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "logstore", "logstore/vfs", "protocol/batch"}, // settings returns the options of other packages; api has the rules of dynamic configurations
-	"broker/share/service":     {"broker/api", "broker/config", "broker/peer", "broker/replica", "broker/settings", "broker/share", "broker/share/coordinator", "broker/share/deadletter", "broker/share/leader", "broker/share/router", "controller", "controller/group", "controller/metadata", "protocol/batch"},
-	"broker/trace":             {"broker/api", "broker/config", "protocol", "protocol/batch", "internal/escape"}, // config says which values are secret
-	"integration/rawclient":    {"broker/network", "protocol/batch"},
-	"internal/bucket":          {},
-	"internal/bucket/folder":   {"internal/atomicfile", "internal/bucket"},
-	"internal/bucket/s3":       {"internal/bucket", "internal/textfile"},
-	"internal/mirror":          {"security/acl"},
-	"internal/clientconfig":    {"broker/config", "security/certs"},
-	"internal/mirror/source":   {"broker/config", "broker/network", "internal/clientconfig", "internal/mirror", "protocol", "security/certs", "security/jaas", "security/login", "security/oauth", "security/sasl"},
-	"internal/mirror/copier":   {"broker/replica", "controller", "controller/metadata", "internal/mirror", "protocol/batch"},
-	"internal/tier":            {"internal/bucket"},
-	"internal/tier/reader":     {"broker/replica", "internal/bucket", "internal/tier", "logstore", "protocol/batch"},
-	"internal/mirror/manager":  {"broker/config", "broker/peer", "broker/replica", "controller", "controller/metadata", "controller/store", "internal/listoffsets", "internal/mirror", "internal/mirror/copier", "internal/mirror/source", "internal/private", "security/acl"},
-	"internal/tier/snapshots":  {"broker/config", "broker/registry", "broker/replica", "broker/share", "broker/share/state", "controller", "controller/metadata", "controller/store", "internal/bucket", "internal/tier", "internal/tier/catalog", "protocol/batch"},
-	"internal/tier/identity":   {"controller", "controller/metadata", "internal/bucket", "internal/tier"},
-	"internal/tier/catalog":    {"controller", "controller/metadata", "internal/bucket", "internal/tier"},
-	"internal/tier/uploader":   {"broker/replica", "controller", "controller/metadata", "internal/bucket", "internal/tier", "logstore", "protocol/batch"}, // not below broker, so that the simulation can run it
-	"internal/background":      {},
-	"internal/histogram":       {},
-	"internal/units":           {},
-	"internal/version":         {},
-	"broker/api":               {"internal/tier/uploader", "internal/fault/injector", "internal/fault", "internal/doctor/evidence", "internal/doctor", "broker/config", "broker/internal/pace", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/listoffsets", "internal/private", "internal/sickness", "internal/version", "internal/wire", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
-	"broker/replica":           {"internal/tier", "internal/doctor/writetimes", "broker/replica/follow", "broker/replica/isr", "controller/metadata", "logstore", "protocol/batch"},
-	"broker/offsetlog":         {"broker/replica", "controller/group", "controller/metadata", "logstore", "protocol/batch"},                        // offsetlog stores the committed offsets of groups in partitions
-	"broker/markers":           {"broker/peer", "broker/replica", "controller/group", "controller/metadata", "controller/store", "controller/txn"}, // markers writes the end of a transaction to partitions and groups
-	"broker/config":            {"internal/bucket", "internal/spelling", "internal/textfile", "security/acl", "security/certs", "security/jaas", "security/login", "security/oauth", "security/quota", "security/sasl", "security/token"},
-	"broker/config/provider":   {"broker/config", "internal/textfile"}, // apart from config, which reads no files: only cli may resolve placeholders
-	"broker/network":           {},
-	"broker/fetcher":           {"broker/config", "broker/peer", "broker/replica", "broker/throttle", "controller/metadata"},                                                                                                                                                                                                                                                                                                                     // fetcher copies records from leaders to followers: the package replica has the followers, metadata names the leaders, and peer has the connections; config declares the property that throttles a follower
-	"broker/search":            {"broker/internal/committed", "broker/internal/readable", "broker/replica", "logstore", "protocol/batch", "schema", "schema/codec"},                                                                                                                                                                                                                                                                              // search reads the batches of partitions like a consumer
-	"broker/share":             {},                                                                                                                                                                                                                                                                                                                                                                                                               // share owns the rules by which the members of a share group get records; it uses no logs and no clock
-	"broker/share/state":       {"broker/share", "protocol/batch"},                                                                                                                                                                                                                                                                                                                                                                               // state owns the state of share partitions, and the format of the records that store it; it uses no logs and no clock
-	"broker/share/deadletter":  {"broker/replica", "broker/share", "protocol/batch"},                                                                                                                                                                                                                                                                                                                                                             // deadletter copies records from the log to the dead letter topic
-	"broker/share/router":      {"broker/share", "broker/share/coordinator", "broker/share/state"},                                                                                                                                                                                                                                                                                                                                               // router finds the coordinator that stores the state of a share partition. If this coordinator runs in the same broker, router calls it without the network
-	"broker/share/coordinator": {"broker/replica", "broker/share", "broker/share/state", "controller/metadata", "controller/shard", "logstore", "protocol/batch"},                                                                                                                                                                                                                                                                                // coordinator stores the states of share partitions in the topic __share_group_state; shard has the loop that all coordinators use
-	"broker/throttle":          {},                                                                                                                                                                                                                                                                                                                                                                                                               // throttle owns the limits for the copying of replicas; leaders and followers both need them
-	"broker/peer":              {"broker/network", "controller/metadata", "protocol", "security/certs"},                                                                                                                                                                                                                                                                                                                                          // peer owns the connections to other nodes, whose addresses are in the metadata
-	"broker/console":           {"internal/mirror", "internal/private", "internal/doctor", "internal/doctor/examine", "internal/grouphistory", "admin", "admin/jsonl", "broker/config", "broker/console/internals", "broker/internal/committed", "broker/peer", "broker/search", "broker/trace", "internal/units", "internal/verdict", "internal/verdict/survey", "protocol/batch", "schema", "schema/codec", "schema/registry", "security/acl"}, // console shows a cluster in a browser. It is a Kafka client: it asks through admin, dials through peer, and reads record batches. Only its search reads the log of the broker, and its schemas are those of the broker's registry
-	"broker/web":               {"security/acl", "security/sasl"},                                                                                                                                                                                                                                                                                                                                                                                // web answers HTTP requests; the package broker gives it the state of the node
+	"":                            {"cli"},
+	"cli":                         {"internal/mirror/mirrorcmd", "internal/doctor/doctorcmd", "broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/internal/clientfile", "internal/fault/faultcmd", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/lib/units", "internal/version", "logstore/vfs", "security/jaas", "internal/lib/textfile", "internal/lib/escape"}, // cli opens the store for the broker. A temporary broker never syncs its files
+	"cli/container":               {"broker/config", "broker/kafkadir", "security/certs", "security/jaas", "security/sasl", "internal/lib/textfile"},                                                                                                                                                                                                                                                                                                                                                                                                                                  // kafkadir reads the node id of existing data
+	"broker":                      {"internal/mirror/acls", "broker/share", "internal/mirror/schemas", "internal/mirror/manager", "internal/mirror/offsets", "internal/mirror", "internal/mirror/copier", "internal/mirror/source", "internal/tier/snapshots", "internal/bucket", "internal/bucket/folder", "internal/bucket/s3", "internal/tier/uploader", "internal/tier/reader", "broker/internal/reset", "internal/fault", "internal/fault/injector", "broker/internal/hint", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/mend", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/kafka/rpc", "internal/verdict", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota", "internal/tier/identity"},
+	"compat/security":             {"compat/broker", "compat/kafka", "compat/report", "integration/process"},
+	"cli/secure":                  {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "internal/lib/atomicfile", "logstore/vfs", "security/certs", "security/jaas", "security/sasl", "internal/lib/textfile"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
+	"cli/access":                  {"admin", "cli/call", "cli/internal/clientfile", "cli/terminal", "internal/lib/units", "security/acl"},
+	"security/token":              {},
+	"security/oauth":              {"security/certs", "internal/lib/textfile"},
+	"security/quota":              {},
+	"security/login":              {"security/jaas", "security/oauth", "security/sasl"},
+	"broker/cluster":              {"broker/api", "broker/balance", "broker/cluster/member", "broker/cluster/seats", "broker/config", "broker/door", "broker/join", "broker/logdirs", "broker/network", "broker/peer", "broker/replica", "broker/server", "broker/settings", "broker/web", "controller", "controller/liveness", "controller/metadata", "controller/store", "internal/sickness", "internal/kafka/wire", "logstore", "security/acl", "security/certs"}, // cluster owns the controller listener, so it uses server
+	"broker/cluster/seats":        {},
+	"broker/join":                 {"broker/config", "broker/network", "controller", "controller/metadata", "logstore/vfs", "security/certs"},              // join admits nodes through the controller
+	"broker/cluster/member":       {"broker/inventory", "broker/replica", "controller", "controller/liveness", "controller/metadata", "internal/sickness"}, // member has no clock and no connection, so that the simulation can run it
+	"broker/coordinators":         {"broker/api", "broker/config", "broker/markers", "broker/offsetlog", "broker/peer", "broker/replica", "broker/settings", "broker/share/service", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "protocol/batch"},
+	"broker/health":               {"broker/config", "broker/peer"},
+	"broker/logdirs":              {"broker/config", "broker/internal/diskwatch", "broker/internal/writebehind", "broker/inventory", "broker/kafkadir", "broker/replica", "broker/settings", "controller", "controller/metadata", "controller/store", "logstore", "logstore/vfs"},
+	"broker/metrics":              {"internal/mirror", "internal/tier", "internal/tier/uploader", "internal/tier/reader", "admin", "broker/door", "broker/peer", "broker/replica", "broker/server", "broker/share", "broker/share/leader", "broker/share/router", "controller", "controller/group", "controller/metadata", "controller/txn", "internal/kafka/listoffsets", "internal/verdict", "internal/version", "logstore"},                                                                                                                               // metrics only reads the numbers of these parts
+	"broker/repair":               {"internal/tier/snapshots", "internal/bucket", "internal/tier", "internal/tier/catalog", "broker/internal/committed", "broker/internal/hint", "broker/registry", "broker/api", "broker/config", "broker/kafkadir", "broker/logdirs", "broker/network", "broker/replica", "broker/settings", "broker/share", "broker/share/state", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "internal/lib/atomicfile", "logstore", "logstore/vfs", "protocol/batch", "security/acl"}, // api has the specifications of the internal topics
+	"broker/server":               {"internal/doctor/evidence", "broker/api", "broker/config", "broker/door", "broker/network", "broker/replica", "broker/trace", "broker/web", "controller/metadata", "protocol", "security/acl", "security/quota", "security/sasl"},
+	"broker/settings":             {"internal/tier/uploader", "broker/api", "broker/config", "broker/fetcher", "broker/inventory", "broker/replica", "broker/share/deadletter", "broker/share/leader", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "logstore", "logstore/vfs", "protocol/batch"}, // settings returns the options of other packages; api has the rules of dynamic configurations
+	"broker/share/service":        {"broker/api", "broker/config", "broker/peer", "broker/replica", "broker/settings", "broker/share", "broker/share/coordinator", "broker/share/deadletter", "broker/share/leader", "broker/share/router", "controller", "controller/group", "controller/metadata", "protocol/batch"},
+	"broker/trace":                {"broker/api", "broker/config", "protocol", "protocol/batch", "internal/lib/escape"}, // config says which values are secret
+	"integration/rawclient":       {"broker/network", "protocol/batch"},
+	"internal/bucket":             {},
+	"internal/bucket/folder":      {"internal/lib/atomicfile", "internal/bucket"},
+	"internal/bucket/s3":          {"internal/bucket", "internal/lib/textfile"},
+	"internal/mirror":             {"security/acl"},
+	"internal/kafka/clientconfig": {"broker/config", "security/certs"},
+	"internal/mirror/source":      {"broker/config", "broker/network", "internal/kafka/clientconfig", "internal/mirror", "protocol", "security/certs", "security/jaas", "security/login", "security/oauth", "security/sasl"},
+	"internal/mirror/copier":      {"broker/replica", "controller", "controller/metadata", "internal/mirror", "protocol/batch"},
+	"internal/tier":               {"internal/bucket"},
+	"internal/tier/reader":        {"broker/replica", "internal/bucket", "internal/tier", "logstore", "protocol/batch"},
+	"internal/mirror/manager":     {"broker/config", "broker/peer", "broker/replica", "controller", "controller/metadata", "controller/store", "internal/kafka/listoffsets", "internal/mirror", "internal/mirror/copier", "internal/mirror/source", "internal/kafka/rpc", "security/acl"},
+	"internal/tier/snapshots":     {"broker/config", "broker/registry", "broker/replica", "broker/share", "broker/share/state", "controller", "controller/metadata", "controller/store", "internal/bucket", "internal/tier", "internal/tier/catalog", "protocol/batch"},
+	"internal/tier/identity":      {"controller", "controller/metadata", "internal/bucket", "internal/tier"},
+	"internal/tier/catalog":       {"controller", "controller/metadata", "internal/bucket", "internal/tier"},
+	"internal/tier/uploader":      {"broker/replica", "controller", "controller/metadata", "internal/bucket", "internal/tier", "logstore", "protocol/batch"}, // not below broker, so that the simulation can run it
+	"internal/lib/background":     {},
+	"internal/lib/histogram":      {},
+	"internal/lib/units":          {},
+	"internal/version":            {},
+	"broker/api":                  {"internal/tier/uploader", "internal/fault/injector", "internal/fault", "internal/doctor/evidence", "internal/doctor", "broker/config", "broker/internal/pace", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/kafka/listoffsets", "internal/kafka/rpc", "internal/sickness", "internal/version", "internal/kafka/wire", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
+	"broker/replica":              {"internal/tier", "internal/doctor/writetimes", "broker/replica/follow", "broker/replica/isr", "controller/metadata", "logstore", "protocol/batch"},
+	"broker/offsetlog":            {"broker/replica", "controller/group", "controller/metadata", "logstore", "protocol/batch"},                        // offsetlog stores the committed offsets of groups in partitions
+	"broker/markers":              {"broker/peer", "broker/replica", "controller/group", "controller/metadata", "controller/store", "controller/txn"}, // markers writes the end of a transaction to partitions and groups
+	"broker/config":               {"internal/bucket", "internal/lib/spelling", "internal/lib/textfile", "security/acl", "security/certs", "security/jaas", "security/login", "security/oauth", "security/quota", "security/sasl", "security/token"},
+	"broker/config/provider":      {"broker/config", "internal/lib/textfile"}, // apart from config, which reads no files: only cli may resolve placeholders
+	"broker/network":              {},
+	"broker/fetcher":              {"broker/config", "broker/peer", "broker/replica", "broker/throttle", "controller/metadata"},                                                                                                                                                                                                                                                                                                                           // fetcher copies records from leaders to followers: the package replica has the followers, metadata names the leaders, and peer has the connections; config declares the property that throttles a follower
+	"broker/search":               {"broker/internal/committed", "broker/internal/readable", "broker/replica", "logstore", "protocol/batch", "schema", "schema/codec"},                                                                                                                                                                                                                                                                                    // search reads the batches of partitions like a consumer
+	"broker/share":                {},                                                                                                                                                                                                                                                                                                                                                                                                                     // share owns the rules by which the members of a share group get records; it uses no logs and no clock
+	"broker/share/state":          {"broker/share", "protocol/batch"},                                                                                                                                                                                                                                                                                                                                                                                     // state owns the state of share partitions, and the format of the records that store it; it uses no logs and no clock
+	"broker/share/deadletter":     {"broker/replica", "broker/share", "protocol/batch"},                                                                                                                                                                                                                                                                                                                                                                   // deadletter copies records from the log to the dead letter topic
+	"broker/share/router":         {"broker/share", "broker/share/coordinator", "broker/share/state"},                                                                                                                                                                                                                                                                                                                                                     // router finds the coordinator that stores the state of a share partition. If this coordinator runs in the same broker, router calls it without the network
+	"broker/share/coordinator":    {"broker/replica", "broker/share", "broker/share/state", "controller/metadata", "controller/shard", "logstore", "protocol/batch"},                                                                                                                                                                                                                                                                                      // coordinator stores the states of share partitions in the topic __share_group_state; shard has the loop that all coordinators use
+	"broker/throttle":             {},                                                                                                                                                                                                                                                                                                                                                                                                                     // throttle owns the limits for the copying of replicas; leaders and followers both need them
+	"broker/peer":                 {"broker/network", "controller/metadata", "protocol", "security/certs"},                                                                                                                                                                                                                                                                                                                                                // peer owns the connections to other nodes, whose addresses are in the metadata
+	"broker/console":              {"internal/mirror", "internal/kafka/rpc", "internal/doctor", "internal/doctor/examine", "internal/grouphistory", "admin", "admin/jsonl", "broker/config", "broker/console/internals", "broker/internal/committed", "broker/peer", "broker/search", "broker/trace", "internal/lib/units", "internal/verdict", "internal/verdict/survey", "protocol/batch", "schema", "schema/codec", "schema/registry", "security/acl"}, // console shows a cluster in a browser. It is a Kafka client: it asks through admin, dials through peer, and reads record batches. Only its search reads the log of the broker, and its schemas are those of the broker's registry
+	"broker/web":                  {"security/acl", "security/sasl"},                                                                                                                                                                                                                                                                                                                                                                                      // web answers HTTP requests; the package broker gives it the state of the node
 	// leader gives the records of logs to the members of share groups. sharetest has a store in memory for the tests of other packages.
 	"broker/share/leader":    {"broker/internal/committed", "broker/replica", "broker/share", "broker/share/deadletter", "logstore", "protocol/batch"},
 	"broker/share/sharetest": {"broker/share"},
@@ -93,10 +93,10 @@ var allowed = map[string][]string{
 	"broker/internal/pace":        {"broker/throttle"},
 
 	// sickness decides that a broker cannot do its work, and diskwatch has the evidence about its disks.
-	"internal/sickness":         {"internal/wire"},
+	"internal/sickness":         {"internal/kafka/wire"},
 	"broker/internal/diskwatch": {"internal/sickness", "logstore/vfs"},
 	// hint compares the mark in the log directories with the store, and moves the counters of old metadata ahead.
-	"internal/mirror/offsets": {"internal/mirror/manager", "controller/group", "controller/metadata", "internal/mirror", "internal/private"},
+	"internal/mirror/offsets": {"internal/mirror/manager", "controller/group", "controller/metadata", "internal/mirror", "internal/kafka/rpc"},
 
 	"broker/internal/hint": {"internal/mirror", "broker/inventory", "controller", "controller/metadata", "controller/store", "controller/txn"},
 	// The pure parts of replication: the rules for the log of a follower, and the leader's view of its followers.
@@ -105,7 +105,7 @@ var allowed = map[string][]string{
 	// schema decodes the values of producers that use a schema registry.
 	"schema":                   {"schema/avro", "schema/codec", "schema/jsonschema", "schema/protobuf"},
 	"schema/registry":          {"schema"},
-	"broker/registry":          {"broker/config", "broker/peer", "broker/registry/journal", "broker/registry/rest", "broker/registry/validate", "broker/replica", "controller", "controller/metadata", "controller/store", "internal/private", "internal/verdict", "protocol", "protocol/batch", "schema", "schema/registry", "security/acl"},
+	"broker/registry":          {"broker/config", "broker/peer", "broker/registry/journal", "broker/registry/rest", "broker/registry/validate", "broker/replica", "controller", "controller/metadata", "controller/store", "internal/kafka/rpc", "internal/verdict", "protocol", "protocol/batch", "schema", "schema/registry", "security/acl"},
 	"broker/registry/journal":  {"broker/internal/committed", "broker/replica", "controller", "controller/metadata", "logstore", "protocol/batch"},
 	"broker/registry/validate": {"broker/config", "protocol/batch", "schema", "schema/codec"},
 	"broker/registry/rest":     {"schema", "schema/registry"},
@@ -117,29 +117,29 @@ var allowed = map[string][]string{
 	"broker/console/schema":    {"schema", "schema/registry"},
 
 	"broker/console/internals": {"broker/share", "broker/share/state"}, // state has the format of __share_group_state
-	"admin/jsonl":              {"internal/escape"},                    // the commands and the console write records in one form
+	"admin/jsonl":              {"internal/lib/escape"},                // the commands and the console write records in one form
 
 	// admin owns what the console and the commands ask of a cluster. It is a Kafka client, so it knows no part of the broker.
-	"admin": {"admin/placement", "internal/listoffsets", "internal/units", "protocol", "security/acl"},
+	"admin": {"admin/placement", "internal/kafka/listoffsets", "internal/lib/units", "protocol", "security/acl"},
 	// balance runs on the active controller. It shares the pure planner with the commands, so both see the same plan.
 	"broker/balance": {"admin/placement", "broker/config", "broker/peer", "controller", "controller/metadata"},
 
 	// The commands for a cluster are clients. They import no part of a broker, except the reader of properties.
-	"cli/call":          {"admin", "broker/config", "broker/config/provider", "broker/peer", "cli/internal/clientfile", "cli/terminal", "internal/clientconfig", "internal/mirror/source", "internal/verdict", "internal/verdict/survey", "security/certs", "security/jaas", "security/login"}, // peer logs in on a connection that then speaks HTTP
-	"cli/schemas":       {"admin", "broker/config", "cli/call", "cli/terminal", "internal/textfile", "schema", "schema/codec", "schema/registry"},                                                                                                                                              // registry has the error codes and the names of subjects
-	"internal/textfile": {},
-	"internal/escape":   {},
-	"cli/terminal":      {"internal/textfile", "internal/escape"},
-	"cli/group":         {"internal/verdict/survey", "internal/grouphistory", "admin", "cli/call", "cli/terminal"},
-	"cli/topic":         {"internal/private", "internal/verdict/survey", "admin", "broker/config", "cli/call", "cli/terminal", "internal/units", "internal/verdict"}, // config reads the format of --topic
-	"cli/records":       {"internal/private", "admin", "admin/jsonl", "cli/call", "cli/schemas", "cli/terminal", "internal/listoffsets"},
-	"cli/kafkatools":    {"admin", "cli/call", "cli/records", "cli/terminal", "internal/version"}, // Kafka's console tools are other flags for produce and consume
+	"cli/call":              {"admin", "broker/config", "broker/config/provider", "broker/peer", "cli/internal/clientfile", "cli/terminal", "internal/kafka/clientconfig", "internal/mirror/source", "internal/verdict", "internal/verdict/survey", "security/certs", "security/jaas", "security/login"}, // peer logs in on a connection that then speaks HTTP
+	"cli/schemas":           {"admin", "broker/config", "cli/call", "cli/terminal", "internal/lib/textfile", "schema", "schema/codec", "schema/registry"},                                                                                                                                                // registry has the error codes and the names of subjects
+	"internal/lib/textfile": {},
+	"internal/lib/escape":   {},
+	"cli/terminal":          {"internal/lib/textfile", "internal/lib/escape"},
+	"cli/group":             {"internal/verdict/survey", "internal/grouphistory", "admin", "cli/call", "cli/terminal"},
+	"cli/topic":             {"internal/kafka/rpc", "internal/verdict/survey", "admin", "broker/config", "cli/call", "cli/terminal", "internal/lib/units", "internal/verdict"}, // config reads the format of --topic
+	"cli/records":           {"internal/kafka/rpc", "admin", "admin/jsonl", "cli/call", "cli/schemas", "cli/terminal", "internal/kafka/listoffsets"},
+	"cli/kafkatools":        {"admin", "cli/call", "cli/records", "cli/terminal", "internal/version"}, // Kafka's console tools are other flags for produce and consume
 
-	"controller":                 {"internal/tier", "controller/liveness", "controller/metadata", "controller/store", "internal/wire", "security/acl", "security/quota", "security/sasl", "security/token"}, // controller creates topics, elects leaders and changes configurations
-	"controller/metadata":        {"internal/tier", "controller/store", "internal/sickness", "security/acl", "security/quota", "security/sasl", "security/token"},                                           // metadata owns the metadata in memory, and its keys and values in the store
-	"controller/store":           {},                                                                                                                                                                        // store owns the Store interface and a store in memory
-	"controller/store/storetest": {"controller/store"},                                                                                                                                                      // storetest owns the tests that every Store passes
-	"controller/etcd":            {"controller/etcd/kv", "controller/store", "internal/atomicfile"},
+	"controller":                 {"internal/tier", "controller/liveness", "controller/metadata", "controller/store", "internal/kafka/wire", "security/acl", "security/quota", "security/sasl", "security/token"}, // controller creates topics, elects leaders and changes configurations
+	"controller/metadata":        {"internal/tier", "controller/store", "internal/sickness", "security/acl", "security/quota", "security/sasl", "security/token"},                                                 // metadata owns the metadata in memory, and its keys and values in the store
+	"controller/store":           {},                                                                                                                                                                              // store owns the Store interface and a store in memory
+	"controller/store/storetest": {"controller/store"},                                                                                                                                                            // storetest owns the tests that every Store passes
+	"controller/etcd":            {"controller/etcd/kv", "controller/store", "internal/lib/atomicfile"},
 	"controller/etcd/kv":         {"controller/store"},                       // kv owns the requests for etcd that all stores in the cluster send
 	"controller/etcd/remote":     {"controller/etcd/kv", "controller/store"}, // remote owns the connections to the voters, for nodes that are not voters; only voters store the metadata
 	"controller/group":           {"internal/grouphistory", "controller/group/assignor", "controller/group/classic", "controller/group/consumer", "controller/group/membership", "controller/group/share", "controller/group/streams", "controller/shard", "controller/store"},
@@ -152,31 +152,31 @@ var allowed = map[string][]string{
 	"controller/group/membership": {"internal/grouphistory"},
 	// grouptest owns the common code in the tests of classic, consumer, streams and share.
 	"controller/group/grouptest": {"controller/group/membership", "integration/script"},
-	"controller/liveness":        {"internal/sickness", "internal/wire"}, // liveness decides which brokers are alive; it uses no clock and no network
-	"controller/shard":           {"controller/store"},                   // shard owns the common code of the coordinators for groups and transactions
+	"controller/liveness":        {"internal/sickness", "internal/kafka/wire"}, // liveness decides which brokers are alive; it uses no clock and no network
+	"controller/shard":           {"controller/store"},                         // shard owns the common code of the coordinators for groups and transactions
 	"controller/txn":             {"controller/shard", "controller/store"},
 
 	// grouphistory owns the events of groups, for the coordinator and for those who show them.
 	"internal/grouphistory": {},
 	// private owns the calls between nodes that Kafka's protocol lacks. wire lists the tags that Blumfeld adds to this protocol.
-	"internal/private": {"internal/wire", "protocol", "security/acl"},
-	"internal/wire":    {},
+	"internal/kafka/rpc":  {"internal/kafka/wire", "protocol", "security/acl"},
+	"internal/kafka/wire": {},
 
 	// fault is the language of fault rules, for the broker that keeps them and for the command.
 	"internal/fault":            {},
 	"internal/fault/injector":   {"internal/fault"},
-	"internal/mirror/mirrorcmd": {"admin", "cli/call", "cli/terminal", "internal/mirror", "internal/mirror/fence", "internal/private", "internal/units", "internal/verdict"},
+	"internal/mirror/mirrorcmd": {"admin", "cli/call", "cli/terminal", "internal/mirror", "internal/mirror/fence", "internal/kafka/rpc", "internal/lib/units", "internal/verdict"},
 	"internal/fault/faultcmd":   {"cli/call", "cli/terminal", "internal/fault"},
 
 	// Each of these has one rule that several packages need.
-	"broker/internal/committed": {"logstore", "protocol/batch"}, // logstore has the type of an aborted transaction
-	"internal/atomicfile":       {},
-	"internal/listoffsets":      {},
+	"broker/internal/committed":  {"logstore", "protocol/batch"}, // logstore has the type of an aborted transaction
+	"internal/lib/atomicfile":    {},
+	"internal/kafka/listoffsets": {},
 
 	// security has the rules and formats that brokers and commands share. Its packages know neither.
 	"security/acl":       {},
-	"security/certs":     {"internal/textfile"},
-	"security/jaas":      {"internal/textfile"},
+	"security/certs":     {"internal/lib/textfile"},
+	"security/jaas":      {"internal/lib/textfile"},
 	"security/sasl":      {},
 	"broker/door":        {"broker/api", "broker/config", "controller/metadata", "protocol", "security/acl", "security/certs", "security/oauth", "security/sasl", "security/token"},
 	"integration/secure": {},
@@ -187,10 +187,10 @@ var allowed = map[string][]string{
 	"logstore/index":      {"logstore/vfs", "protocol/batch"}, // an index is too large for memory, so it reads and writes its file itself
 	"logstore/producer":   {"protocol/batch"},                 // producer derives its state from batches; it uses no files
 	"logstore/compact":    {"protocol/batch"},                 // compact owns the rules of compaction; it uses no files
-	"logstore/vfs":        {"internal/atomicfile"},
+	"logstore/vfs":        {"internal/lib/atomicfile"},
 
 	"logstore/internal/manifest": {"logstore/epoch"},
-	"protocol":                   {"internal/wire"},
+	"protocol":                   {"internal/kafka/wire"},
 	"protocol/batch":             {},
 	"protocol/layoutgen":         {}, // layoutgen runs in go generate
 
@@ -204,8 +204,8 @@ var allowed = map[string][]string{
 	"compat/dump":           {"compat/kafka", "compat/report", "integration/process"},
 	"compat/import":         {"admin", "compat/broker", "compat/kafka", "compat/report", "integration/process"},
 	"compat/diagnosis":      {},
-	"compat/doctor":         {"compat/broker", "compat/diagnosis", "compat/report", "integration/process", "internal/backoff"},
-	"compat/faults":         {"compat/report", "integration/process", "internal/backoff"},
+	"compat/doctor":         {"compat/broker", "compat/diagnosis", "compat/report", "integration/process", "internal/lib/backoff"},
+	"compat/faults":         {"compat/report", "integration/process", "internal/lib/backoff"},
 	"compat/helm":           {},
 	"compat/jsonschema":     {"compat/report", "schema/codec", "schema/jsonschema"}, // the official test suite calls the validator directly
 	"compat/kafka":          {},
@@ -215,7 +215,7 @@ var allowed = map[string][]string{
 	"compat/report":         {},
 	"compat/streams":        {"compat/broker", "compat/kafka", "compat/report", "integration/process"}, // some cases kill a broker; a tool of Apache Kafka resets the offsets of Streams applications
 	"integration":           {},
-	"integration/bench":     {"integration/process", "internal/bucket/buckettest", "internal/listoffsets", "internal/tier", "security/certs"},
+	"integration/bench":     {"integration/process", "internal/bucket/buckettest", "internal/kafka/listoffsets", "internal/tier", "security/certs"},
 	"integration/dist":      {"internal/version"}, // the packages have the version of the program
 	"integration/memnet":    {},                   // memnet owns the network of the tests in testing/synctest
 	"integration/namespace": {},                   // namespace owns the private networks of tests
@@ -223,7 +223,7 @@ var allowed = map[string][]string{
 	"integration/notices":   {}, // notices prints the licences of the software that the program contains
 	"integration/process":   {},
 	"integration/wait":      {},
-	"internal/backoff":      {},
+	"internal/lib/backoff":  {},
 	"integration/script":    {}, // script reads test cases from text files, for all packages
 
 	"compat/console/cluster": {"integration/process"}, // it starts the brokers for the tests in a browser
@@ -248,30 +248,30 @@ var allowed = map[string][]string{
 	"broker/internal/reset": {"broker/config", "broker/network", "broker/server", "controller/metadata", "controller/store", "logstore", "logstore/vfs"},
 
 	// mend repairs damaged logs. readable finds the damage, also for search.
-	"broker/internal/mend":     {"broker/internal/readable", "broker/peer", "broker/replica", "controller", "controller/metadata", "internal/private", "internal/verdict", "logstore"},
+	"broker/internal/mend":     {"broker/internal/readable", "broker/peer", "broker/replica", "controller", "controller/metadata", "internal/kafka/rpc", "internal/verdict", "logstore"},
 	"broker/internal/readable": {"logstore", "protocol/batch"},
 
 	// doctor judges applications. examine asks the brokers for their evidence.
-	"internal/doctor":            {"admin", "internal/grouphistory", "internal/spelling", "internal/verdict"},
-	"internal/doctor/examine":    {"admin", "internal/doctor", "internal/private"},
-	"internal/spelling":          {},
-	"internal/doctor/evidence":   {"broker/replica", "controller/group", "controller/metadata", "internal/doctor", "internal/grouphistory", "internal/private", "protocol/batch", "security/acl"},
+	"internal/doctor":            {"admin", "internal/grouphistory", "internal/lib/spelling", "internal/verdict"},
+	"internal/doctor/examine":    {"admin", "internal/doctor", "internal/kafka/rpc"},
+	"internal/lib/spelling":      {},
+	"internal/doctor/evidence":   {"broker/replica", "controller/group", "controller/metadata", "internal/doctor", "internal/grouphistory", "internal/kafka/rpc", "protocol/batch", "security/acl"},
 	"internal/doctor/writetimes": {},
 	"internal/doctor/doctorcmd":  {"admin", "cli/call", "cli/terminal", "internal/doctor", "internal/doctor/examine", "internal/verdict"},
 
 	// verdict judges the facts that admin reads. survey adds what each broker finds in its selfcheck.
-	"internal/verdict/survey": {"internal/grouphistory", "admin", "internal/private", "internal/verdict"},
-	"broker/internal/strays":  {"internal/tier/snapshots", "broker/peer", "broker/replica", "controller/metadata", "internal/private", "internal/verdict", "logstore", "protocol/batch", "security/acl"},
+	"internal/verdict/survey": {"internal/grouphistory", "admin", "internal/kafka/rpc", "internal/verdict"},
+	"broker/internal/strays":  {"internal/tier/snapshots", "broker/peer", "broker/replica", "controller/metadata", "internal/kafka/rpc", "internal/verdict", "logstore", "protocol/batch", "security/acl"},
 
-	"internal/mirror/fence":   {"admin", "internal/mirror", "internal/private", "security/acl"},
-	"internal/mirror/acls":    {"internal/mirror/manager", "broker/peer", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "internal/mirror", "internal/mirror/source", "internal/private", "security/acl"},
+	"internal/mirror/fence":   {"admin", "internal/mirror", "internal/kafka/rpc", "security/acl"},
+	"internal/mirror/acls":    {"internal/mirror/manager", "broker/peer", "controller", "controller/group", "controller/metadata", "controller/store", "controller/txn", "internal/mirror", "internal/mirror/source", "internal/kafka/rpc", "security/acl"},
 	"internal/mirror/schemas": {"broker/config", "internal/mirror/manager", "broker/registry", "controller/metadata", "internal/mirror", "internal/mirror/source", "schema/registry"},
 
-	"broker/internal/selfcheck": {"internal/tier/identity", "internal/mirror", "internal/tier/snapshots", "internal/bucket", "internal/tier", "internal/tier/uploader", "internal/tier/reader", "admin", "broker/config", "broker/replica", "controller", "controller/metadata", "internal/private", "internal/verdict", "security/acl"},
+	"broker/internal/selfcheck": {"internal/tier/identity", "internal/mirror", "internal/tier/snapshots", "internal/bucket", "internal/tier", "internal/tier/uploader", "internal/tier/reader", "admin", "broker/config", "broker/replica", "controller", "controller/metadata", "internal/kafka/rpc", "internal/verdict", "security/acl"},
 	"internal/verdict":          {"admin"},
 
 	// cli/cluster is `blumfeld cluster`. placement computes the plan of a move, without a connection.
-	"cli/cluster":     {"admin", "admin/placement", "broker/config", "cli/call", "cli/terminal", "internal/private", "internal/units", "internal/verdict", "internal/verdict/survey"},
+	"cli/cluster":     {"admin", "admin/placement", "broker/config", "cli/call", "cli/terminal", "internal/kafka/rpc", "internal/lib/units", "internal/verdict", "internal/verdict/survey"},
 	"admin/placement": {},
 	"compat/commands": {"compat/broker"}, // it starts an Apache Kafka for the tests of the commands
 
@@ -282,14 +282,14 @@ var allowed = map[string][]string{
 	"integration/txncheck":   {},                                            // txncheck owns the rules for correct transactions
 	"integration/workload":   {"integration/proxy", "integration/txncheck"}, // workload owns the clients of the tests with faults, and records their history for txncheck
 
-	"cli/internal/clientfile": {"broker/config", "internal/atomicfile", "security/certs", "security/jaas", "security/sasl", "internal/textfile", "internal/clientconfig", "internal/spelling"},
+	"cli/internal/clientfile": {"broker/config", "internal/lib/atomicfile", "security/certs", "security/jaas", "security/sasl", "internal/lib/textfile", "internal/kafka/clientconfig", "internal/lib/spelling"},
 
 	"internal/bucket/buckettest": {"internal/bucket"},
 	"compat/tier":                {},
 }
 
 // everywhere lists the small packages that every package may import. Only tests and their tools need integration/wait.
-var everywhere = []string{"internal/background", "internal/backoff", "internal/histogram", "integration/wait"}
+var everywhere = []string{"internal/lib/background", "internal/lib/backoff", "internal/lib/histogram", "integration/wait"}
 
 // allowedInTests lists additional packages that test files may import.
 var allowedInTests = map[string][]string{
@@ -304,7 +304,7 @@ var allowedInTests = map[string][]string{
 	"broker/internal/strays": {"logstore/vfs"},
 
 	"internal/bucket/s3":     {"integration/memnet"},
-	"internal/mirror/fence":  {"internal/wire"},
+	"internal/mirror/fence":  {"internal/kafka/wire"},
 	"internal/mirror/source": {"integration/memnet"},
 	"compat/tier":            {"compat/broker", "integration/namespace", "integration/process", "integration/rawclient", "internal/bucket/s3", "protocol/batch"},
 
@@ -333,9 +333,9 @@ var allowedInTests = map[string][]string{
 	"broker/replica/isr":    {"integration/script"},
 	// A test checks that each version in ApiVersions has a test case in compat/differential/rows.
 	"compat/differential":       {"broker/api"},
-	"compat/mirror":             {"compat/broker", "compat/kafka", "integration/process", "internal/backoff", "internal/mirror", "security/certs"},
+	"compat/mirror":             {"compat/broker", "compat/kafka", "integration/process", "internal/lib/backoff", "internal/mirror", "security/certs"},
 	"compat/helm":               {"integration/namespace", "integration/process", "security/certs"},
-	"compat/promises":           {"integration/members", "integration/process", "integration/workload", "internal/listoffsets"}, // clients work during a rolling update
+	"compat/promises":           {"integration/members", "integration/process", "integration/workload", "internal/kafka/listoffsets"}, // clients work during a rolling update
 	"broker/share":              {"integration/script"},
 	"broker/share/state":        {"integration/script"},
 	"broker/share/coordinator":  {"controller", "controller/store", "logstore/vfs"},
@@ -358,7 +358,7 @@ var allowedInTests = map[string][]string{
 	"broker/config":  {"integration/script"}, // a test holds docs/reference/properties.md
 	"broker/metrics": {"integration/script"}, // a test holds docs/reference/metrics.md
 
-	"integration/cluster/bubble": {"security/sasl", "internal/mirror/fence", "internal/mirror/source", "security/acl", "internal/mirror", "admin", "broker/api", "cli", "cli/call", "cli/terminal", "internal/fault", "broker/health", "broker/join", "broker/peer", "controller/metadata", "integration/members", "integration/rawclient", "internal/atomicfile", "internal/private", "broker/replica", "internal/listoffsets", "internal/tier", "internal/verdict", "internal/verdict/survey", "internal/version", "protocol", "protocol/batch", "security/certs"},
+	"integration/cluster/bubble": {"security/sasl", "internal/mirror/fence", "internal/mirror/source", "security/acl", "internal/mirror", "admin", "broker/api", "cli", "cli/call", "cli/terminal", "internal/fault", "broker/health", "broker/join", "broker/peer", "controller/metadata", "integration/members", "integration/rawclient", "internal/lib/atomicfile", "internal/kafka/rpc", "broker/replica", "internal/kafka/listoffsets", "internal/tier", "internal/verdict", "internal/verdict/survey", "internal/version", "protocol", "protocol/batch", "security/certs"},
 	"integration/secure":         {"broker/console", "integration/cluster", "integration/cluster/bubble", "integration/rawclient", "protocol", "security/certs"},
 	"integration/commands":       {"admin", "cli", "cli/call", "cli/kafkatools", "cli/terminal", "integration/cluster", "integration/cluster/bubble", "integration/kafkatest", "integration/process", "internal/doctor", "internal/doctor/examine", "internal/verdict", "logstore/vfs", "protocol/batch", "security/certs"}, // a hanging transaction needs a batch that no client would send
 

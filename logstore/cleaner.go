@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/logstore/compact"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -3,7 +3,7 @@ package logstore
 import (
 	"sync/atomic"
 
-	"blumfeld/internal/histogram"
+	"blumfeld/internal/lib/histogram"
 )
 
 // Work counts the flushes and the cleanings of all logs in a directory.

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/logstore/vfs"
 	"blumfeld/protocol/batch"
 

@@ -3,7 +3,7 @@ package protocol
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/internal/wire"
+	"blumfeld/internal/kafka/wire"
 )
 
 // SetRegistryMessage adds a message of a schema registry to the tagged fields of an ApiVersions request or response. Only

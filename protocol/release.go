@@ -3,7 +3,7 @@ package protocol
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/internal/wire"
+	"blumfeld/internal/kafka/wire"
 )
 
 // Kafka's protocol does not tell the version of a broker's program. Blumfeld adds it to DescribeCluster as a tagged field, if the request has the

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/internal/wire"
+	"blumfeld/internal/kafka/wire"
 )
 
 // The console of a broker asks other brokers for its visitor, whose credentials it does not have. So it connects as a node, and names the visitor

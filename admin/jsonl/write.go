@@ -16,7 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"blumfeld/internal/escape"
+	"blumfeld/internal/lib/escape"
 )
 
 // Record is a record to write.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/protocol"
 )
 
@@ -33,7 +33,7 @@ func apiVersions(_ context.Context, d *Deps, r *Request) Reply {
 		return answer(out)
 	}
 	if message, ok := protocol.RegistryMessage(&in.UnknownTags); ok {
-		return answerCall(d, r, message, private.ParseOldForm, func(result []byte, refusal error) kmsg.Response {
+		return answerCall(d, r, message, rpc.ParseOldForm, func(result []byte, refusal error) kmsg.Response {
 			out.ErrorCode = code(refusal)
 			protocol.SetRegistryMessage(&out.UnknownTags, result)
 			return out

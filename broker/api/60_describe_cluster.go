@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
+	"blumfeld/internal/kafka/wire"
 	"blumfeld/internal/sickness"
 	"blumfeld/internal/version"
-	"blumfeld/internal/wire"
 	"blumfeld/protocol"
 )
 
@@ -32,7 +32,7 @@ func describeCluster(_ context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.DescribeClusterRequest)
 	out := in.ResponseKind().(*kmsg.DescribeClusterResponse)
 	if field, ok := wire.Field(&in.UnknownTags, wire.CallTag); ok {
-		return answerCall(d, r, field, private.Parse, func(result []byte, refusal error) kmsg.Response {
+		return answerCall(d, r, field, rpc.Parse, func(result []byte, refusal error) kmsg.Response {
 			out.ErrorCode, out.ErrorMessage = code(refusal), message(refusal)
 			out.UnknownTags.Set(wire.CallTag, result)
 			return out

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller/liveness"
+	"blumfeld/internal/kafka/wire"
 	"blumfeld/internal/sickness"
-	"blumfeld/internal/wire"
 )
 
 // BrokerHeartbeat has key 63 and versions 0 to 2. Brokers send it to the active controller. Only the controller listener

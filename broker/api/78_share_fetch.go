@@ -11,7 +11,7 @@ import (
 	"blumfeld/broker/replica"
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/leader"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/security/quota"
 )
 

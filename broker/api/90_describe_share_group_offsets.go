@@ -13,7 +13,7 @@ import (
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/router"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/kafka/listoffsets"
 	"blumfeld/security/acl"
 )
 

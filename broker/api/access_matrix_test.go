@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/security/acl"
 )
 
@@ -124,30 +124,30 @@ func TestRightsForDeadLetters(t *testing.T) {
 
 func TestMatrixOfOperations(t *testing.T) {
 	describers, nodes := []acl.Operation{acl.Describe, acl.Alter}, []acl.Operation{acl.ClusterAction}
-	suffice := map[private.Op][]acl.Operation{ // on the cluster
-		private.ReadSchemas: nodes, private.WriteSchemas: nodes, private.CompareStray: nodes, private.CheckLog: nodes,
-		private.PlanMirror: {acl.Alter}, private.CreateMirror: {acl.Alter}, private.ChangeMirror: {acl.Alter},
-		private.ResyncMirror: {acl.Alter}, private.PromoteMirror: {acl.Alter}, private.DeleteMirror: {acl.Alter},
-		private.ListMirrors: describers, private.DescribeMirror: describers, private.MirrorProgress: nodes, private.MirrorOffsets: nodes, private.ProbeMirror: nodes,
-		private.MirrorFence: {acl.Alter}, private.MirrorACLs: {acl.Alter}, private.MirrorNames: nodes, private.ImportSchemas: nodes,
-		private.DescribeTier: describers, private.FindMirror: describers,
-		private.ListStrays: describers, private.ReportEvidence: describers, private.ReportHealth: describers, private.DeleteStrays: {acl.Alter},
+	suffice := map[rpc.Op][]acl.Operation{ // on the cluster
+		rpc.ReadSchemas: nodes, rpc.WriteSchemas: nodes, rpc.CompareStray: nodes, rpc.CheckLog: nodes,
+		rpc.PlanMirror: {acl.Alter}, rpc.CreateMirror: {acl.Alter}, rpc.ChangeMirror: {acl.Alter},
+		rpc.ResyncMirror: {acl.Alter}, rpc.PromoteMirror: {acl.Alter}, rpc.DeleteMirror: {acl.Alter},
+		rpc.ListMirrors: describers, rpc.DescribeMirror: describers, rpc.MirrorProgress: nodes, rpc.MirrorOffsets: nodes, rpc.ProbeMirror: nodes,
+		rpc.MirrorFence: {acl.Alter}, rpc.MirrorACLs: {acl.Alter}, rpc.MirrorNames: nodes, rpc.ImportSchemas: nodes,
+		rpc.DescribeTier: describers, rpc.FindMirror: describers,
+		rpc.ListStrays: describers, rpc.ReportEvidence: describers, rpc.ReportHealth: describers, rpc.DeleteStrays: {acl.Alter},
 	}
 	withBothPolicies(t, func(t *testing.T, open bool) {
 		f := newCallFixture(t)
 		f.Policy.AllowIfNone = open
-		check := func(want func(private.Op) bool) {
+		check := func(want func(rpc.Op) bool) {
 			for op, row := range operations() {
-				if op == private.GroupHistory {
+				if op == rpc.GroupHistory {
 					continue // its right is on the group: see TestGroupHistoryNeedsDescribe
 				}
 				if suffice[op] == nil {
 					t.Fatalf("the matrix lacks the operation %s", op)
 				}
-				call := private.Call{Op: op, Version: row.highest}
-				if op == private.WriteSchemas {
+				call := rpc.Call{Op: op, Version: row.highest}
+				if op == rpc.WriteSchemas {
 					call.For = visitorNamed("visitor")
-				} else if op == private.MirrorACLs {
+				} else if op == rpc.MirrorACLs {
 					call.Args = []byte(`{"ids":["a"]}`)
 				}
 				if _, err := f.callOperation(call); want(op) && err != nil || !want(op) && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
@@ -155,12 +155,12 @@ func TestMatrixOfOperations(t *testing.T) {
 				}
 			}
 		}
-		check(func(private.Op) bool { return open })
+		check(func(rpc.Op) bool { return open })
 		for _, right := range acl.Operations(acl.ClusterType) {
 			f.sender.Principal = "User:" + right.String()
 			f.allow(right, acl.Cluster())
-			check(func(op private.Op) bool {
-				return slices.Contains(suffice[op], right) || open && (op == private.ReportEvidence || op == private.FindMirror) // for these, an open topic is enough
+			check(func(op rpc.Op) bool {
+				return slices.Contains(suffice[op], right) || open && (op == rpc.ReportEvidence || op == rpc.FindMirror) // for these, an open topic is enough
 			})
 		}
 	})

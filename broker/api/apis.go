@@ -20,7 +20,7 @@ import (
 	"blumfeld/controller/txn"
 	"blumfeld/internal/doctor/evidence"
 	"blumfeld/internal/fault/injector"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/tier/uploader"
 	"blumfeld/protocol"
 	"blumfeld/security/acl"
@@ -70,7 +70,7 @@ type Deps struct {
 	Schemas      Schemas        // nil on a node that is only a controller
 	Faults       *injector.Set  // nil unless the start has allowed faults
 	// Operations has the handlers that this node has for the table in operations.go.
-	Operations map[private.Op]private.Handler
+	Operations map[rpc.Op]rpc.Handler
 	// AskTxnCoordinator sends a request to the transaction coordinator on another broker. It is nil on a single node.
 	AskTxnCoordinator func(ctx context.Context, broker int32, in *kmsg.AddPartitionsToTxnRequest) (*kmsg.AddPartitionsToTxnResponse, error)
 	Markers           Markers
@@ -115,7 +115,7 @@ type Request struct {
 	bill   *bill          // nil while no client quota exists
 	faults *requestFaults // nil if no fault rule can hit the request
 
-	call *private.Call // only for the rule of an operation
+	call *rpc.Call // only for the rule of an operation
 }
 
 // Sender identifies the broker that has opened a connection to the controller listener. It is the zero value until the

@@ -8,16 +8,16 @@ import (
 	"blumfeld/internal/doctor"
 	"blumfeld/internal/doctor/evidence"
 	"blumfeld/internal/fault/injector"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/security/acl"
 )
 
 // KeepEvidence lets a broker remember what its clients do, and tell the doctor.
 func (d *Deps) KeepEvidence() {
 	d.Evidence = &evidence.Ledger{NodeID: d.NodeID, Image: d.Partitions.Image}
-	d.Operations[private.ReportEvidence] = evidence.Reporter{
+	d.Operations[rpc.ReportEvidence] = evidence.Reporter{
 		Ledger: d.Evidence, Set: d.Partitions, Groups: d.Groups, Now: d.Now,
-		Caller: func(rights private.Rights) acl.Client { return rights.(*Access).client },
+		Caller: func(rights rpc.Rights) acl.Client { return rights.(*Access).client },
 	}.Serve
 }
 

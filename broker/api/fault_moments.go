@@ -12,8 +12,8 @@ import (
 	"blumfeld/broker/share/leader"
 	"blumfeld/controller/group"
 	"blumfeld/controller/txn"
-	"blumfeld/internal/backoff"
 	"blumfeld/internal/fault"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/protocol/batch"
 )
 

@@ -3,7 +3,7 @@ package api
 import (
 	"testing"
 
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 )
 
 func TestWhoLetsABrokerDialWithoutAnAuthorizer(t *testing.T) {
@@ -21,12 +21,12 @@ func TestWhoLetsABrokerDialWithoutAnAuthorizer(t *testing.T) {
 		"another broker's visitor": {"127.0.0.1", Identity{proxy: new(Proxy)}, false},
 	} {
 		r := &Request{Identity: c.who, ClientHost: c.host, Listener: testListener}
-		for _, op := range []private.Op{
-			private.PlanMirror, private.CreateMirror, private.ChangeMirror, private.ResyncMirror, private.PromoteMirror, private.DeleteMirror, private.ProbeMirror,
+		for _, op := range []rpc.Op{
+			rpc.PlanMirror, rpc.CreateMirror, rpc.ChangeMirror, rpc.ResyncMirror, rpc.PromoteMirror, rpc.DeleteMirror, rpc.ProbeMirror,
 		} {
 			equal(t, name+" "+string(op), operations()[op].allowed(closed.Deps, r) == nil, c.local)
 		}
-		equal(t, name+" with a list of hosts", operations()[private.CreateMirror].allowed(listed.Deps, r) == nil, true)
-		equal(t, name+" reads", operations()[private.DescribeMirror].allowed(closed.Deps, r) == nil, true)
+		equal(t, name+" with a list of hosts", operations()[rpc.CreateMirror].allowed(listed.Deps, r) == nil, true)
+		equal(t, name+" reads", operations()[rpc.DescribeMirror].allowed(closed.Deps, r) == nil, true)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/config"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/security/acl"
 )
 
@@ -23,35 +23,35 @@ type operation struct {
 	allowed func(*Deps, *Request) error
 }
 
-// operations is the only list of what a private.Call can ask for.
-func operations() map[private.Op]operation {
-	return map[private.Op]operation{
-		private.ReadSchemas:    {0, 0, fromFollower},
-		private.CompareStray:   {0, 0, fromFollower},
-		private.CheckLog:       {0, 0, fromFollower},
-		private.ListStrays:     {0, 0, describesCluster},
-		private.DescribeTier:   {0, 0, describesCluster},
-		private.DeleteStrays:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Alter, acl.Cluster()) }},
-		private.GroupHistory:   {0, 0, describesGroup},
-		private.WriteSchemas:   {0, 0, forVisitor},
-		private.ReportEvidence: {0, 0, describesSomething},
-		private.FindMirror:     {0, 0, describesSomething},
-		private.ReportHealth:   {0, 0, describesCluster},
-		private.PlanMirror:     {0, 0, changesMirrors},
-		private.CreateMirror:   {0, 0, changesMirrors},
-		private.ChangeMirror:   {0, 0, changesMirrors},
-		private.ResyncMirror:   {0, 0, changesMirrors},
-		private.PromoteMirror:  {0, 0, changesMirrors},
-		private.DeleteMirror:   {0, 0, changesMirrors},
-		private.MirrorFence:    {0, 0, changesMirrors},
-		private.MirrorACLs:     {0, 0, listsOrConfirms},
-		private.MirrorNames:    {0, 0, fromFollower},
-		private.ImportSchemas:  {0, 0, fromFollower},
-		private.ListMirrors:    {0, 0, describesCluster},
-		private.DescribeMirror: {0, 0, describesCluster},
-		private.MirrorOffsets:  {0, 0, fromFollower},
-		private.MirrorProgress: {0, 0, fromFollower},
-		private.ProbeMirror:    {0, 0, probesSource},
+// operations is the only list of what a rpc.Call can ask for.
+func operations() map[rpc.Op]operation {
+	return map[rpc.Op]operation{
+		rpc.ReadSchemas:    {0, 0, fromFollower},
+		rpc.CompareStray:   {0, 0, fromFollower},
+		rpc.CheckLog:       {0, 0, fromFollower},
+		rpc.ListStrays:     {0, 0, describesCluster},
+		rpc.DescribeTier:   {0, 0, describesCluster},
+		rpc.DeleteStrays:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Alter, acl.Cluster()) }},
+		rpc.GroupHistory:   {0, 0, describesGroup},
+		rpc.WriteSchemas:   {0, 0, forVisitor},
+		rpc.ReportEvidence: {0, 0, describesSomething},
+		rpc.FindMirror:     {0, 0, describesSomething},
+		rpc.ReportHealth:   {0, 0, describesCluster},
+		rpc.PlanMirror:     {0, 0, changesMirrors},
+		rpc.CreateMirror:   {0, 0, changesMirrors},
+		rpc.ChangeMirror:   {0, 0, changesMirrors},
+		rpc.ResyncMirror:   {0, 0, changesMirrors},
+		rpc.PromoteMirror:  {0, 0, changesMirrors},
+		rpc.DeleteMirror:   {0, 0, changesMirrors},
+		rpc.MirrorFence:    {0, 0, changesMirrors},
+		rpc.MirrorACLs:     {0, 0, listsOrConfirms},
+		rpc.MirrorNames:    {0, 0, fromFollower},
+		rpc.ImportSchemas:  {0, 0, fromFollower},
+		rpc.ListMirrors:    {0, 0, describesCluster},
+		rpc.DescribeMirror: {0, 0, describesCluster},
+		rpc.MirrorOffsets:  {0, 0, fromFollower},
+		rpc.MirrorProgress: {0, 0, fromFollower},
+		rpc.ProbeMirror:    {0, 0, probesSource},
 	}
 }
 
@@ -116,7 +116,7 @@ func forVisitor(d *Deps, r *Request) error {
 }
 
 // answerCall serves the call in a tagged field of r. `respond` builds the response around the result.
-func answerCall(d *Deps, r *Request, field []byte, parse func([]byte) (private.Call, error), respond func(result []byte, refusal error) kmsg.Response) Reply {
+func answerCall(d *Deps, r *Request, field []byte, parse func([]byte) (rpc.Call, error), respond func(result []byte, refusal error) kmsg.Response) Reply {
 	if r.SASL != nil && r.SASL.Login() == nil { // the door answers ApiVersions, which carries the old form
 		return answer(respond(nil, kerr.ClusterAuthorizationFailed))
 	}
@@ -130,12 +130,12 @@ func answerCall(d *Deps, r *Request, field []byte, parse func([]byte) (private.C
 	}
 	c.Data = bytes.Clone(c.Data) // the connection reuses its buffer
 	return Reply{Wait: func(ctx context.Context) Reply {
-		return answer(respond(private.Result(d.Operations[c.Op](ctx, c, &rights)), nil))
+		return answer(respond(rpc.Result(d.Operations[c.Op](ctx, c, &rights)), nil))
 	}}
 }
 
 // admitCall returns the rights with which a call runs. It gets a copy of the request, so that the trace still shows the sender.
-func (d *Deps) admitCall(r Request, c private.Call) (Access, error) {
+func (d *Deps) admitCall(r Request, c rpc.Call) (Access, error) {
 	op, ok := operations()[c.Op]
 	if !ok || c.Version < op.lowest || c.Version > op.highest || d.Operations[c.Op] == nil {
 		return Access{}, fmt.Errorf("node %d does not serve version %d of the operation %.64q: %w", d.NodeID, c.Version, c.Op, kerr.UnsupportedVersion)

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/protocol"
 	"blumfeld/security/acl"
 )
@@ -20,16 +20,16 @@ func newCallFixture(t *testing.T) *fixture {
 	f := newFixture(t)
 	f.Policy, f.InterBrokerListener, f.sender = new(acl.Policy), testListener, Identity{Principal: "User:sender"}
 	f.Recent = func(context.Context) (*metadata.Image, error) { return f.Controller.Image(), nil }
-	f.Operations = map[private.Op]private.Handler{}
+	f.Operations = map[rpc.Op]rpc.Handler{}
 	for op := range operations() {
-		f.Operations[op] = func(_ context.Context, _ private.Call, rights private.Rights) (any, []byte, error) {
+		f.Operations[op] = func(_ context.Context, _ rpc.Call, rights rpc.Rights) (any, []byte, error) {
 			return struct{ May bool }{rights.Check(acl.Delete, acl.Topic("t")) == nil}, nil, nil
 		}
 	}
 	return f
 }
 
-func (f *fixture) callOperation(c private.Call) (may bool, err error) {
+func (f *fixture) callOperation(c rpc.Call) (may bool, err error) {
 	var result struct{ May bool }
 	_, err = c.Do(func(in kmsg.Request) (kmsg.Response, error) { return f.send(in), nil }, &result)
 	return result.May, err
@@ -44,10 +44,10 @@ func TestNoOperationWithoutRights(t *testing.T) {
 	for op, row := range operations() {
 		for _, v := range []*protocol.Visitor{nil, visitorNamed("admin")} {
 			want := kerr.ClusterAuthorizationFailed
-			if op == private.GroupHistory && v == nil {
+			if op == rpc.GroupHistory && v == nil {
 				want = kerr.GroupAuthorizationFailed
 			}
-			if _, err := f.callOperation(private.Call{Op: op, Version: row.highest, For: v}); !errors.Is(err, want) {
+			if _, err := f.callOperation(rpc.Call{Op: op, Version: row.highest, For: v}); !errors.Is(err, want) {
 				t.Errorf("%s for %v: %v, want a refusal", op, v, err)
 			}
 		}
@@ -62,7 +62,7 @@ func TestGroupHistoryNeedsDescribe(t *testing.T) {
 	f.allow(acl.Describe, acl.Cluster())
 	f.allow(acl.Describe, acl.Group("mine"))
 	for group, want := range map[string]error{"mine": nil, "other": kerr.GroupAuthorizationFailed, strings.Repeat("x", 1<<20): kerr.InvalidGroupID} {
-		if _, err := f.callOperation(private.New(private.GroupHistory, 0, nil, []byte(group))); !errors.Is(err, want) {
+		if _, err := f.callOperation(rpc.New(rpc.GroupHistory, 0, nil, []byte(group))); !errors.Is(err, want) {
 			t.Errorf("%.10s: %v, want %v", group, err, want)
 		}
 	}
@@ -72,22 +72,22 @@ func TestRefusedCalls(t *testing.T) {
 	f := newCallFixture(t)
 	f.allow(acl.ClusterAction, acl.Cluster())
 	for name, c := range map[string]struct {
-		call private.Call
+		call rpc.Call
 		want error
 	}{
-		"unknown operation":    {private.Call{Op: private.Op(strings.Repeat("x", 1<<16))}, kerr.UnsupportedVersion},
-		"later version":        {private.Call{Op: private.ReadSchemas, Version: 1}, kerr.UnsupportedVersion},
-		"too large":            {private.Call{Op: private.ReadSchemas, Data: make([]byte, 5<<20)}, kerr.InvalidRequest},
-		"empty visitor":        {private.Call{Op: private.WriteSchemas, For: new(protocol.Visitor)}, kerr.InvalidRequest},
-		"write for nobody":     {private.Call{Op: private.WriteSchemas}, kerr.ClusterAuthorizationFailed},
-		"read for the visitor": {private.Call{Op: private.ReadSchemas, For: visitorNamed("sender")}, kerr.ClusterAuthorizationFailed},
+		"unknown operation":    {rpc.Call{Op: rpc.Op(strings.Repeat("x", 1<<16))}, kerr.UnsupportedVersion},
+		"later version":        {rpc.Call{Op: rpc.ReadSchemas, Version: 1}, kerr.UnsupportedVersion},
+		"too large":            {rpc.Call{Op: rpc.ReadSchemas, Data: make([]byte, 5<<20)}, kerr.InvalidRequest},
+		"empty visitor":        {rpc.Call{Op: rpc.WriteSchemas, For: new(protocol.Visitor)}, kerr.InvalidRequest},
+		"write for nobody":     {rpc.Call{Op: rpc.WriteSchemas}, kerr.ClusterAuthorizationFailed},
+		"read for the visitor": {rpc.Call{Op: rpc.ReadSchemas, For: visitorNamed("sender")}, kerr.ClusterAuthorizationFailed},
 	} {
 		if _, err := f.callOperation(c.call); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
 		}
 	}
 	f.InterBrokerListener = "OTHER"
-	for _, c := range []private.Call{{Op: private.ReadSchemas}, {Op: private.WriteSchemas, For: visitorNamed("sender")}} {
+	for _, c := range []rpc.Call{{Op: rpc.ReadSchemas}, {Op: rpc.WriteSchemas, For: visitorNamed("sender")}} {
 		if _, err := f.callOperation(c); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 			t.Errorf("%s on a listener for clients: %v, want a refusal", c.Op, err)
 		}
@@ -106,7 +106,7 @@ func TestCallNeedsTheRightsOfBoth(t *testing.T) {
 		want            bool
 	}{{"weak", "strong", false}, {"strong", "weak", false}, {"strong", "strong", true}} {
 		f.sender.Principal = "User:" + c.sender
-		if may, err := f.callOperation(private.Call{Op: private.WriteSchemas, For: visitorNamed(c.visitor)}); err != nil || may != c.want {
+		if may, err := f.callOperation(rpc.Call{Op: rpc.WriteSchemas, For: visitorNamed(c.visitor)}); err != nil || may != c.want {
 			t.Errorf("%s for %s: allowed: %v, %v", c.sender, c.visitor, may, err)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // The functions of this file help the handlers that use the transaction coordinator.

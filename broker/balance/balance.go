@@ -17,7 +17,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"blumfeld/broker/peer"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/internal/sickness"
 )
 

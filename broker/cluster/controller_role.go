@@ -14,7 +14,7 @@ import (
 	"blumfeld/broker/web"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // controllerRole has the parts of a node with the role controller in a cluster: the controller listener, and a voter of the metadata store.

@@ -14,7 +14,7 @@ import (
 	"blumfeld/broker/replica"
 	"blumfeld/controller"
 	"blumfeld/controller/liveness"
-	"blumfeld/internal/wire"
+	"blumfeld/internal/kafka/wire"
 )
 
 // link carries the heartbeats of a real broker. It implements member.Link, and only the goroutine of the heartbeats uses it.

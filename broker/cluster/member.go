@@ -23,7 +23,7 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // leaveTimeout is how long this broker waits until the controller has found new leaders. The wait needs a limit: when all

@@ -15,7 +15,7 @@ import (
 	"blumfeld/broker/join"
 	"blumfeld/broker/logdirs"
 	"blumfeld/controller/store"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // seat gives a node of a joined cluster the metadata store that the list of voters calls for: a voter of its own, or a connection to the voters.

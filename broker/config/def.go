@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"blumfeld/internal/spelling"
+	"blumfeld/internal/lib/spelling"
 )
 
 // Type is the type of a value. DescribeConfigs uses the same numbers from version 3 on.

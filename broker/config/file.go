@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode"
 
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/textfile"
 )
 
 // File is the properties file of a broker.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"blumfeld/admin"
-	"blumfeld/internal/units"
+	"blumfeld/internal/lib/units"
 )
 
 type configurationPage struct {

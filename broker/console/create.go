@@ -10,7 +10,7 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/broker/config"
-	"blumfeld/internal/units"
+	"blumfeld/internal/lib/units"
 )
 
 // createPage has the fields of the form, as the user has written them.

@@ -3,13 +3,13 @@ package console
 import (
 	"context"
 
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 )
 
 type deletePage struct {
 	topicPage
 	Readers []*group
-	Tier    *private.TierOfTopic
+	Tier    *rpc.TierOfTopic
 }
 
 // readDelete is the page that shows what deleteTopic would delete, and asks the user to confirm.

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/admin"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
 )
 
 // mirrors returns what `blumfeld mirror list` shows, if the visitor may see it.
@@ -21,7 +21,7 @@ func (v *visit) mirrors(ctx context.Context) []mirror.Status {
 	send := func(in kmsg.Request) (kmsg.Response, error) {
 		return admin.Ask[kmsg.Response](ctx, v.admin, v.nodeID, in)
 	}
-	if _, err := private.New(private.ListMirrors, 0, nil, nil).Do(send, &l); err != nil {
+	if _, err := rpc.New(rpc.ListMirrors, 0, nil, nil).Do(send, &l); err != nil {
 		v.note("The mirrors are missing: %v", err)
 	}
 	return l.Mirrors

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"blumfeld/internal/units"
+	"blumfeld/internal/lib/units"
 )
 
 //go:embed pages

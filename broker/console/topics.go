@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"blumfeld/admin"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/verdict/survey"
 )
 
@@ -46,11 +46,11 @@ func readTopics(ctx context.Context, v *visit) (any, error) {
 type partitionsPage struct {
 	topicPage
 	Hour *chart
-	Tier *private.TierOfTopic
+	Tier *rpc.TierOfTopic
 }
 
 // tier returns nil if a topic is not tiered, or if the visitor may not see sizes.
-func (v *visit) tier(ctx context.Context, t *topic) *private.TierOfTopic {
+func (v *visit) tier(ctx context.Context, t *topic) *rpc.TierOfTopic {
 	if !v.seesSizes() {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
-	"blumfeld/internal/background"
+	"blumfeld/internal/lib/background"
 )
 
 // newTxns creates the transaction coordinator. The coordinator refuses all requests until startTxns is called.

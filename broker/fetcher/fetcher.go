@@ -11,7 +11,7 @@ import (
 
 	"blumfeld/broker/peer"
 	"blumfeld/broker/replica"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // grace is how long a new partition waits for the answer to the current request. If the answer takes longer, the fetcher

@@ -11,7 +11,7 @@ import (
 
 	"blumfeld/broker/replica"
 	"blumfeld/broker/throttle"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // Versions of Fetch that the fetcher can use. Version 15 brought the broker epoch (KIP-903).

@@ -23,7 +23,7 @@ import (
 	"blumfeld/controller/store"
 	"blumfeld/integration/memnet"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/background"
+	"blumfeld/internal/lib/background"
 	"blumfeld/logstore/vfs"
 )
 

@@ -13,7 +13,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/broker/network"
 	"blumfeld/controller"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // The metadata can get a new address only while the voters have a leader, and an election needs the new addresses. So without a leader the

@@ -15,7 +15,7 @@ import (
 
 	"blumfeld/broker/network"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/logstore/vfs"
 )
 

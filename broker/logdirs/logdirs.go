@@ -17,7 +17,7 @@ import (
 	"blumfeld/broker/inventory"
 	"blumfeld/broker/replica"
 	"blumfeld/broker/settings"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/logstore"
 	"blumfeld/logstore/vfs"
 )

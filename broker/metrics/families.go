@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"blumfeld/internal/histogram"
+	"blumfeld/internal/lib/histogram"
 )
 
 const prefix = "blumfeld_"

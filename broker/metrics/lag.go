@@ -15,7 +15,7 @@ import (
 	"blumfeld/broker/share/router"
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/kafka/listoffsets"
 )
 
 // The coordinator of a group computes its lag. It asks each other leader once in a scrape, for all groups together.

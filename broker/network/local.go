@@ -7,8 +7,8 @@ import (
 	"net"
 	"time"
 
-	"blumfeld/internal/background"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/background"
+	"blumfeld/internal/lib/backoff"
 )
 
 // ServeLocal serves a Unix socket, one connection at a time, until `stop` is called. It closes each connection after `handle`.

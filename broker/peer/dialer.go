@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"blumfeld/broker/network"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // Dialer opens this node's connections to one listener of other nodes. The zero value uses the network of the operating system, and PLAINTEXT.

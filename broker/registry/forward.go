@@ -9,7 +9,7 @@ import (
 	"blumfeld/broker/peer"
 	"blumfeld/broker/registry/journal"
 	"blumfeld/broker/registry/rest"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 )
 
 // forwarded is a write for the leader, which checks the rights of the visitor again.
@@ -44,7 +44,7 @@ func (s *Service) Forward(r *http.Request, body []byte) (status int, response []
 			status, response, err = s.serveForwarded(ctx, f, body)
 			return err
 		}
-		call := private.New(private.WriteSchemas, 0, f, body)
+		call := rpc.New(rpc.WriteSchemas, 0, f, body)
 		call.For = &visitor
 		var a answer
 		a, response, err = s.ask(ctx, at.Term.Leader, peer.SchemaWriteLane, call)

@@ -9,7 +9,7 @@ import (
 
 	"blumfeld/broker/peer"
 	"blumfeld/broker/registry/rest"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/schema/registry"
 )
 
@@ -70,14 +70,14 @@ func (s *Service) Import(ctx context.Context, e registry.Entry, config *registry
 		return err
 	}
 	_, at := s.copy.Newest()
-	if _, _, err := s.ask(ctx, at.Term.Leader, peer.SchemaWriteLane, private.New(private.ImportSchemas, 0, item, nil)); err != nil {
+	if _, _, err := s.ask(ctx, at.Term.Leader, peer.SchemaWriteLane, rpc.New(rpc.ImportSchemas, 0, item, nil)); err != nil {
 		return err
 	}
 	return s.copy.CatchUp(ctx, requestTimeout) // the next version can refer to this one
 }
 
 // serveImport can fail after it has written, because a repetition does no harm.
-func (s *Service) serveImport(ctx context.Context, c private.Call, _ private.Rights) (any, []byte, error) {
+func (s *Service) serveImport(ctx context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	var item imported
 	if err := json.Unmarshal(c.Args, &item); err != nil {
 		return nil, nil, err

@@ -10,7 +10,7 @@ import (
 
 	"blumfeld/broker/peer"
 	"blumfeld/broker/registry/journal"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 )
 
 // answer is the result of all operations. Its data are the batches of the page, or the body of the response.
@@ -20,11 +20,11 @@ type answer struct {
 }
 
 // Operations returns the handlers for the calls of other brokers.
-func (s *Service) Operations() map[private.Op]private.Handler {
-	return map[private.Op]private.Handler{private.ReadSchemas: s.serveRead, private.WriteSchemas: s.serveWrite, private.ImportSchemas: s.serveImport}
+func (s *Service) Operations() map[rpc.Op]rpc.Handler {
+	return map[rpc.Op]rpc.Handler{rpc.ReadSchemas: s.serveRead, rpc.WriteSchemas: s.serveWrite, rpc.ImportSchemas: s.serveImport}
 }
 
-func (s *Service) serveRead(ctx context.Context, c private.Call, _ private.Rights) (any, []byte, error) {
+func (s *Service) serveRead(ctx context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	var r journal.Request
 	if err := json.Unmarshal(c.Args, &r); err != nil {
 		return nil, nil, err
@@ -33,7 +33,7 @@ func (s *Service) serveRead(ctx context.Context, c private.Call, _ private.Right
 	return answer{Page: page}, page.Batches, err
 }
 
-func (s *Service) serveWrite(ctx context.Context, c private.Call, rights private.Rights) (any, []byte, error) {
+func (s *Service) serveWrite(ctx context.Context, c rpc.Call, rights rpc.Rights) (any, []byte, error) {
 	f := &forwarded{rights: rights}
 	if err := json.Unmarshal(c.Args, f); err != nil {
 		return nil, nil, err
@@ -46,23 +46,23 @@ func (s *Service) serveWrite(ctx context.Context, c private.Call, rights private
 //
 // Deprecated: it does not know the sender, so no message from the network may reach it. The broker uses Operations.
 func (s *Service) Answer(ctx context.Context, message []byte) []byte {
-	switch c, err := private.ParseOldForm(message); {
+	switch c, err := rpc.ParseOldForm(message); {
 	case err != nil:
-		return private.Result(nil, nil, err)
-	case c.Op == private.ReadSchemas:
-		return private.Result(s.serveRead(ctx, c, nil))
+		return rpc.Result(nil, nil, err)
+	case c.Op == rpc.ReadSchemas:
+		return rpc.Result(s.serveRead(ctx, c, nil))
 	default:
-		return private.Result(s.serveWrite(ctx, c, s.o.RightsOf(*c.For)))
+		return rpc.Result(s.serveWrite(ctx, c, s.o.RightsOf(*c.For)))
 	}
 }
 
 // ask makes a call to the leader. Unless the error is `again`, it is unknown whether that broker has acted.
-func (s *Service) ask(ctx context.Context, broker int32, lane peer.Lane, c private.Call) (a answer, data []byte, err error) {
+func (s *Service) ask(ctx context.Context, broker int32, lane peer.Lane, c rpc.Call) (a answer, data []byte, err error) {
 	data, err = c.Do(func(in kmsg.Request) (kmsg.Response, error) {
 		out, err := s.o.Brokers.Ask(ctx, broker, lane, in, in.GetVersion())
 		return out.Body, err // not released, because the caller keeps the data
 	}, &a)
-	if _, refused := errors.AsType[private.Refusal](err); refused {
+	if _, refused := errors.AsType[rpc.Refusal](err); refused {
 		err = again{fmt.Errorf("broker %d, which leads _schemas: %v", broker, err)}
 	} else if err != nil {
 		err = fmt.Errorf("broker %d, which leads _schemas, does not answer: %w", broker, err)
@@ -72,7 +72,7 @@ func (s *Service) ask(ctx context.Context, broker int32, lane peer.Lane, c priva
 
 // fetch is journal.Options.Fetch.
 func (s *Service) fetch(ctx context.Context, broker int32, r journal.Request) (journal.Page, error) {
-	a, data, err := s.ask(ctx, broker, peer.SchemaReadLane, private.New(private.ReadSchemas, 0, r, nil))
+	a, data, err := s.ask(ctx, broker, peer.SchemaReadLane, rpc.New(rpc.ReadSchemas, 0, r, nil))
 	a.Page.Batches = data
 	return a.Page, err
 }

@@ -11,7 +11,7 @@ import (
 	"blumfeld/broker/registry/journal"
 	"blumfeld/broker/registry/rest"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/protocol/batch"
 	"blumfeld/schema/registry"
 )

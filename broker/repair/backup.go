@@ -17,7 +17,7 @@ import (
 	"blumfeld/broker/settings"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
-	"blumfeld/internal/atomicfile"
+	"blumfeld/internal/lib/atomicfile"
 )
 
 // Backup writes the metadata of a running or stopped broker to a file. When Backup returns nil, the file is complete

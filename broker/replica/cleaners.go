@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/logstore"
 )
 

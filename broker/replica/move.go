@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/logstore"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // throttle limits how many replicas are copied at the same time, and the total rate of copying.

@@ -14,7 +14,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/broker/network"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // Listener is a configured listener with its open sockets.

@@ -20,7 +20,7 @@ import (
 	"blumfeld/broker/trace"
 	"blumfeld/integration/rawclient"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 const largeFrame = 2 * keepBuffer

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/api"
-	"blumfeld/internal/histogram"
+	"blumfeld/internal/lib/histogram"
 )
 
 // Requests has the numbers of the finished requests of one API.

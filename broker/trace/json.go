@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/broker/config"
-	"blumfeld/internal/escape"
+	"blumfeld/internal/lib/escape"
 	"blumfeld/protocol/batch"
 )
 

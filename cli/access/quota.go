@@ -14,7 +14,7 @@ import (
 	"blumfeld/admin"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
-	"blumfeld/internal/units"
+	"blumfeld/internal/lib/units"
 )
 
 // defaultName is how Kafka's tools print admin.Default.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"blumfeld/admin"
-	"blumfeld/internal/background"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/background"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/internal/verdict"
 	"blumfeld/internal/verdict/survey"
 )

@@ -10,7 +10,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/broker/config/provider"
 	"blumfeld/cli/internal/clientfile"
-	"blumfeld/internal/clientconfig"
+	"blumfeld/internal/kafka/clientconfig"
 	"blumfeld/security/jaas"
 	"blumfeld/security/login"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/internal/background"
+	"blumfeld/internal/lib/background"
 )
 
 // greetingTime is how long a port may be silent before a command asks what it is.

@@ -11,7 +11,7 @@ import (
 	"blumfeld/admin"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"blumfeld/admin"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
-	"blumfeld/internal/units"
+	"blumfeld/internal/lib/units"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"blumfeld/admin"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/verdict"
 	"blumfeld/internal/verdict/survey"
 )
@@ -85,7 +85,7 @@ func deleteStrays(ctx context.Context, c *call.Call, a *admin.Client, id int32, 
 			names = append(names, s.Folder)
 		}
 		var deleted verdict.StrayList
-		if _, err := private.New(private.DeleteStrays, 0, names, nil).Do(send, &deleted); err != nil {
+		if _, err := rpc.New(rpc.DeleteStrays, 0, names, nil).Do(send, &deleted); err != nil {
 			return err
 		}
 		if len(deleted.Strays) < len(chunk) {

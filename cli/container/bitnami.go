@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"blumfeld/broker/config"
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/textfile"
 )
 
 // bitnamiPrefix begins the name of each property in Bitnami's image.

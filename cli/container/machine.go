@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"blumfeld/broker/kafkadir"
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/textfile"
 )
 
 // Machine is what a process sees of its container.

@@ -19,8 +19,8 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/cli/call"
-	"blumfeld/internal/backoff"
-	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/kafka/listoffsets"
+	"blumfeld/internal/lib/backoff"
 )
 
 const (

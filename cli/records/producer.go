@@ -17,7 +17,7 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 )
 
 const (
@@ -189,7 +189,7 @@ func (s *production) openTopic(ctx context.Context) error {
 		s.Call.Notef("Created the topic %s with %s.\n", s.Topic, terminal.Count(len(s.topic.leaders), "partition"))
 	}
 	if leader := s.topic.leaders[0]; s.refusesMirror && !s.topic.isNew && leader >= 0 {
-		if name := private.MirrorOf(ctx, s.topic.client.Broker(int(leader)).Request, s.Topic); name != "" {
+		if name := rpc.MirrorOf(ctx, s.topic.client.Broker(int(leader)).Request, s.Topic); name != "" {
 			return call.Errorf(call.Failed, "the topic %s is a read-only copy of the mirror %s", s.Topic, name).
 				Try("Write to its source, or end the copying with blumfeld mirror promote %s %s.", name, s.Topic)
 		}

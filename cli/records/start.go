@@ -8,7 +8,7 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/cli/call"
-	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/kafka/listoffsets"
 )
 
 // Start is the place in each partition at which a consumer begins. At most one field is set. The zero value is the oldest record.

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/cli/call"
-	"blumfeld/internal/backoff"
-	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/kafka/listoffsets"
+	"blumfeld/internal/lib/backoff"
 )
 
 // Retry calls f until it succeeds, until a broker refuses for good, or until the timeout.

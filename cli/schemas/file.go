@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"blumfeld/cli/call"
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/textfile"
 	"blumfeld/schema/registry"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 	"unicode"
 
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/textfile"
 	"blumfeld/security/certs"
 )
 

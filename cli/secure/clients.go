@@ -14,7 +14,7 @@ import (
 	"unicode/utf16"
 
 	"blumfeld/broker/config"
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/textfile"
 	"blumfeld/security/jaas"
 	"blumfeld/security/sasl"
 )

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/textfile"
 )
 
 // servers returns bootstrap.servers. With all brokers in it, a client also starts while this one is down.

@@ -18,9 +18,9 @@ import (
 	"blumfeld/broker/logdirs"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
-	"blumfeld/internal/atomicfile"
-	"blumfeld/internal/background"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/atomicfile"
+	"blumfeld/internal/lib/background"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/logstore/vfs"
 	"blumfeld/security/certs"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 
-	"blumfeld/internal/escape"
+	"blumfeld/internal/lib/escape"
 )
 
 // Escape writes control characters and bytes that are not UTF-8 as Go does: \n, \x1b, \u202e. The result is one line.

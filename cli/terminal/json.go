@@ -3,7 +3,7 @@ package terminal
 import (
 	"encoding/json"
 
-	"blumfeld/internal/escape"
+	"blumfeld/internal/lib/escape"
 )
 
 // JSON prints a value on Out as one line.

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/term"
 
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/textfile"
 )
 
 // maxSecret is the longest line that AskSecret reads.

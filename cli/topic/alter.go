@@ -13,7 +13,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
-	"blumfeld/internal/units"
+	"blumfeld/internal/lib/units"
 )
 
 type alteration struct {

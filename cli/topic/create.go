@@ -15,7 +15,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
-	"blumfeld/internal/units"
+	"blumfeld/internal/lib/units"
 )
 
 type creation struct {

@@ -11,7 +11,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/verdict"
 	"blumfeld/internal/verdict/survey"
 )
@@ -150,7 +150,7 @@ func (d *description) addTiers(ctx context.Context, a *admin.Client, t *admin.To
 func (d *description) addMirror(ctx context.Context, a *admin.Client, t *admin.Topic) {
 	for _, p := range t.Partitions {
 		if p.Leader >= 0 && p.End >= 0 { // it has just answered
-			d.Mirror = private.MirrorOf(ctx, func(ctx context.Context, in kmsg.Request) (kmsg.Response, error) {
+			d.Mirror = rpc.MirrorOf(ctx, func(ctx context.Context, in kmsg.Request) (kmsg.Response, error) {
 				return admin.Ask[kmsg.Response](ctx, a, p.Leader, in)
 			}, t.Name)
 			return

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"blumfeld/compat/diagnosis"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // site is a broker or a cluster. Its cases share the doctor's answers.

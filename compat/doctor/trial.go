@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"blumfeld/compat/diagnosis"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // trial is a case that runs with one library. Its first error ends it.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // caseLimit is shorter than the timeout of the transactions, so an open transaction fails its case.

@@ -12,7 +12,7 @@ import (
 
 	"blumfeld/integration/process"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/kafka/listoffsets"
 )
 
 // TestWayBack lets an earlier program and today's take turns on one log directory.

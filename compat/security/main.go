@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"blumfeld/compat/report"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // limit ends a case or a start that hangs. No case waits for it to pass.

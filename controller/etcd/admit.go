@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	servererrors "go.etcd.io/etcd/server/v3/etcdserver/errors"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // joinRequest is sent by a voter with an empty disk to a member of a running cluster.

@@ -25,7 +25,7 @@ import (
 	"go.uber.org/zap"
 
 	"blumfeld/controller/store"
-	"blumfeld/internal/atomicfile"
+	"blumfeld/internal/lib/atomicfile"
 )
 
 // Survivor describes the disk of a stopped voter.

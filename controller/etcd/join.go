@@ -21,7 +21,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"google.golang.org/protobuf/proto"
 
-	"blumfeld/internal/atomicfile"
+	"blumfeld/internal/lib/atomicfile"
 )
 
 // A new member of a running cluster needs its own id and that of the cluster. NewServer would ask the other voters with its own dialer, and

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // LearnOptions configure LearnVoters.

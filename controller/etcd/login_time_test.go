@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 func TestLoginMayTakeLongerThanTheConnection(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"blumfeld/controller/store"
-	"blumfeld/internal/atomicfile"
+	"blumfeld/internal/lib/atomicfile"
 )
 
 // maintenance keeps the memory and the files of the member small, and frees space when the database reaches its quota. One

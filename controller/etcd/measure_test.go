@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // These benchmarks measure the times and costs that the comments of this package mention. Run them by name on an idle machine. They

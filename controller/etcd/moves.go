@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // The list of voters can get a new address only while there is a leader, and an election needs the new addresses. So the voters first find

@@ -18,7 +18,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"blumfeld/internal/atomicfile"
+	"blumfeld/internal/lib/atomicfile"
 )
 
 // errOldCopy means that the leader has acknowledgements from this member for entries that the member's files lack.

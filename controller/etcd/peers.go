@@ -27,7 +27,7 @@ import (
 	"go.uber.org/zap"
 
 	"blumfeld/controller/store"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // Paths of the requests between voters. The method `routes` lists etcd's paths.

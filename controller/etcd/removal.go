@@ -15,7 +15,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal"
 
 	"blumfeld/controller/store"
-	"blumfeld/internal/atomicfile"
+	"blumfeld/internal/lib/atomicfile"
 )
 
 // Removed returns a channel that is closed when the cluster has removed a managed voter. Then all calls fail with store.ErrClosed, and

@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"blumfeld/controller/store"
-	"blumfeld/internal/atomicfile"
+	"blumfeld/internal/lib/atomicfile"
 )
 
 // SetAside moves away the files of a stopped member, whatever their state, and returns their new folder, or "" if there are none.

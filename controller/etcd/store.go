@@ -15,7 +15,7 @@ import (
 
 	"blumfeld/controller/etcd/kv"
 	"blumfeld/controller/store"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // Each attempt of a call has a timeout, because a leader that has failed never answers: see Options.attemptTime.

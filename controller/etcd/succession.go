@@ -13,8 +13,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"blumfeld/controller/store"
-	"blumfeld/internal/atomicfile"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/atomicfile"
+	"blumfeld/internal/lib/backoff"
 )
 
 // A cluster that Force has made succeeds the old one only if that has lost its majority. Otherwise it is a copy. Both sides check this,

@@ -19,7 +19,7 @@ import (
 	"blumfeld/controller/group/streams"
 	"blumfeld/controller/store"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // TestRestartKeepsGroups starts a second coordinator on the same store without closing the first. That is like a restart after

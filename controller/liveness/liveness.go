@@ -34,8 +34,8 @@ import (
 	"slices"
 	"time"
 
+	"blumfeld/internal/kafka/wire"
 	"blumfeld/internal/sickness"
-	"blumfeld/internal/wire"
 )
 
 // Errors of Heartbeat.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"blumfeld/controller/store"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 const (

@@ -3,7 +3,7 @@ package txn
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // never is the time of an alarm that is not set.

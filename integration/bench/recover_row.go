@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/internal/bucket/buckettest"
-	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/kafka/listoffsets"
 )
 
 const recoveredPartitions = 1000

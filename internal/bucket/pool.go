@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 const (

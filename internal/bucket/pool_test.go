@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"blumfeld/integration/wait"
-	"blumfeld/internal/backoff"
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/bucket/buckettest"
+	"blumfeld/internal/lib/backoff"
 )
 
 var (

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // Transient marks the error of a request that may succeed when it is repeated. A [Pool] repeats no other.

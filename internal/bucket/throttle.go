@@ -3,7 +3,7 @@ package bucket
 import (
 	"time"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"blumfeld/admin"
-	"blumfeld/internal/spelling"
+	"blumfeld/internal/lib/spelling"
 )
 
 // logsOf returns all partitions of an application's topic, or none.

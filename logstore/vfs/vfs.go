@@ -32,7 +32,7 @@ import (
 	"io/fs"
 	"time"
 
-	"blumfeld/internal/atomicfile"
+	"blumfeld/internal/lib/atomicfile"
 )
 
 // FS is a file system. Paths are separated by slashes and passed to the implementation unchanged. All methods are safe

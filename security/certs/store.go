@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/textfile"
 )
 
 // Store is a key store or a trust store: a file, or PEM text. Its content decides how it is read, because Java also reads PKCS #12 under

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/textfile"
 )
 
 // Module is one login module with its options.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/textfile"
 )
 
 // FileProperty is the system property that names Java's login file.

@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"os"
 
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/textfile"
 	"blumfeld/security/certs"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"blumfeld/broker/config"
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/textfile"
 )
 
 // The first parameter of each source is the key of the property that restricts it.

@@ -13,7 +13,7 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // ErrStartAgain ends the run of a broker whose memory no longer matches the metadata.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/internal/readable"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 )
 
 // The ISR says only that a replica has once had the records. So a replica is asked to read them.
@@ -26,8 +26,8 @@ type answer struct {
 	Resume    int64 // the offset after its first damage; 0: not known
 }
 
-// Serve is the handler of private.CheckLog.
-func (m *Mender) Serve(_ context.Context, c private.Call, _ private.Rights) (any, []byte, error) {
+// Serve is the handler of rpc.CheckLog.
+func (m *Mender) Serve(_ context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	var q question
 	if err := json.Unmarshal(c.Args, &q); err != nil {
 		return nil, nil, err
@@ -66,7 +66,7 @@ func (r *repair) ask(ctx context.Context, broker int32, from int64) (a answer, e
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	_, err = private.New(private.CheckLog, 0, question{r.log.TopicID(), r.log.Partition(), from}, nil).Do(func(in kmsg.Request) (kmsg.Response, error) {
+	_, err = rpc.New(rpc.CheckLog, 0, question{r.log.TopicID(), r.log.Partition(), from}, nil).Do(func(in kmsg.Request) (kmsg.Response, error) {
 		out, err := r.peers[broker].Do(ctx, in, in.GetVersion())
 		return out.Body, err
 	}, &a)
@@ -75,7 +75,7 @@ func (r *repair) ask(ctx context.Context, broker int32, from int64) (a answer, e
 
 // tooOld reports whether the error of `ask` comes from a version that cannot check its log.
 func tooOld(err error) bool {
-	return errors.Is(err, private.ErrNoCalls) || errors.Is(err, kerr.UnsupportedVersion)
+	return errors.Is(err, rpc.ErrNoCalls) || errors.Is(err, kerr.UnsupportedVersion)
 }
 
 func (m *Mender) disconnect() {

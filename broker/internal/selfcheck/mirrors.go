@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
 	"blumfeld/internal/verdict"
 	"blumfeld/security/acl"
 )
@@ -39,8 +39,8 @@ func (m Mirrors) Of(topic string) string {
 	return ""
 }
 
-// Find is the handler of private.FindMirror.
-func (m Mirrors) Find(_ context.Context, c private.Call, rights private.Rights) (any, []byte, error) {
+// Find is the handler of rpc.FindMirror.
+func (m Mirrors) Find(_ context.Context, c rpc.Call, rights rpc.Rights) (any, []byte, error) {
 	if name := m.Of(string(c.Data)); name != "" && rights.May(acl.Describe, acl.Topic(string(c.Data))) {
 		return struct{}{}, []byte(name), nil
 	}

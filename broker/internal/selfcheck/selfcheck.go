@@ -16,7 +16,7 @@ import (
 	"blumfeld/broker/replica"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/verdict"
 	"blumfeld/security/acl"
 )
@@ -36,8 +36,8 @@ type Broker struct {
 	Checks []func(*verdict.Verdict, Sees)
 }
 
-// Serve is the handler of private.ReportHealth.
-func (b *Broker) Serve(ctx context.Context, _ private.Call, rights private.Rights) (any, []byte, error) {
+// Serve is the handler of rpc.ReportHealth.
+func (b *Broker) Serve(ctx context.Context, _ rpc.Call, rights rpc.Rights) (any, []byte, error) {
 	r := b.report(func(topic string) bool { return rights.May(acl.Describe, acl.Topic(topic)) })
 	if r.Controller >= 0 && r.Reason == "" { // otherwise the cause is known, and dead brokers may not be fenced
 		b.checkLinks(ctx, &r)

@@ -12,7 +12,7 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/bucket"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/tier"
 	"blumfeld/internal/tier/identity"
 	"blumfeld/internal/tier/reader"
@@ -38,18 +38,18 @@ type Tier struct {
 	Steward *snapshots.Steward
 }
 
-// Describe is the handler of private.DescribeTier.
-func (t Tier) Describe(_ context.Context, c private.Call, rights private.Rights) (any, []byte, error) {
-	var out private.TierOfTopic
+// Describe is the handler of rpc.DescribeTier.
+func (t Tier) Describe(_ context.Context, c rpc.Call, rights rpc.Rights) (any, []byte, error) {
+	var out rpc.TierOfTopic
 	image := t.Image()
 	topic, ok := image.Topic(string(c.Data))
 	if !ok || !image.Tiered(topic) || !rights.May(acl.Describe, acl.Topic(topic.Name)) {
 		return out, nil, nil
 	}
 	for i := range topic.Partitions {
-		u := private.Uploaded{End: -1}
+		u := rpc.Uploaded{End: -1}
 		if at := image.Tier(topic.ID, int32(i)); at.HasRecords() {
-			u = private.Uploaded{Bytes: at.Bytes, End: at.End}
+			u = rpc.Uploaded{Bytes: at.Bytes, End: at.End}
 		}
 		out.Partitions = append(out.Partitions, u)
 	}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/logstore"
 	"blumfeld/protocol/batch"
 )
@@ -48,7 +48,7 @@ func whole(p metadata.PartitionState) bool {
 	return p.Leader != metadata.NoLeader && !p.Damaged && !p.Recovering && len(p.ISR) >= len(p.Replicas)-len(p.Adding)
 }
 
-func (k *Keeper) serveComparison(_ context.Context, c private.Call, _ private.Rights) (any, []byte, error) {
+func (k *Keeper) serveComparison(_ context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	var q question
 	if len(c.Args) > 200*maxBatches || json.Unmarshal(c.Args, &q) != nil || len(q.Batches) > maxBatches {
 		return nil, nil, fmt.Errorf("the call is not a list of at most %d batches", maxBatches)

@@ -9,7 +9,7 @@ import (
 
 	"blumfeld/broker/peer"
 	"blumfeld/broker/replica"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/tier/snapshots"
 	"blumfeld/internal/verdict"
 	"blumfeld/logstore"
@@ -27,8 +27,8 @@ type Keeper struct {
 }
 
 // Operations returns the handlers of the calls.
-func (k *Keeper) Operations() map[private.Op]private.Handler {
-	return map[private.Op]private.Handler{private.ListStrays: k.list, private.DeleteStrays: k.delete, private.CompareStray: k.serveComparison}
+func (k *Keeper) Operations() map[rpc.Op]rpc.Handler {
+	return map[rpc.Op]rpc.Handler{rpc.ListStrays: k.list, rpc.DeleteStrays: k.delete, rpc.CompareStray: k.serveComparison}
 }
 
 type stray struct {
@@ -76,7 +76,7 @@ func (k *Keeper) describeAll() (all []listed, _ error) {
 	return all, err
 }
 
-func (k *Keeper) list(context.Context, private.Call, private.Rights) (any, []byte, error) {
+func (k *Keeper) list(context.Context, rpc.Call, rpc.Rights) (any, []byte, error) {
 	all, err := k.describeAll()
 	var out verdict.StrayList
 	for _, s := range all {
@@ -86,7 +86,7 @@ func (k *Keeper) list(context.Context, private.Call, private.Rights) (any, []byt
 }
 
 // delete returns the strays that it has deleted. The caller's names only select among the broker's own, so they never become paths.
-func (k *Keeper) delete(ctx context.Context, c private.Call, rights private.Rights) (any, []byte, error) {
+func (k *Keeper) delete(ctx context.Context, c rpc.Call, rights rpc.Rights) (any, []byte, error) {
 	var folders []string
 	if err := json.Unmarshal(c.Args, &folders); err != nil {
 		return nil, nil, err

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/backoff"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/protocol/batch"
 )
 
@@ -90,7 +90,7 @@ func (k *Keeper) prove(ctx context.Context, s stray) error {
 	ask := func() error {
 		for len(q.Batches) > 0 {
 			var a answer
-			if _, err := private.New(private.CompareStray, 0, q, nil).Do(send, &a); err != nil {
+			if _, err := rpc.New(rpc.CompareStray, 0, q, nil).Do(send, &a); err != nil {
 				return errLater
 			}
 			if a.Found <= 0 || a.Found > len(q.Batches) {

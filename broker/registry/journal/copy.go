@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/protocol/batch"
 )
 

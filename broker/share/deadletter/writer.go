@@ -14,7 +14,7 @@ import (
 
 	"blumfeld/broker/replica"
 	"blumfeld/broker/share"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/protocol/batch"
 )
 

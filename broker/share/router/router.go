@@ -21,7 +21,7 @@ import (
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/coordinator"
 	"blumfeld/broker/share/state"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // MaxCalls is the maximum number of calls that one request of a client makes to a Router at the same time.

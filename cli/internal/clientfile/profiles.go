@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"blumfeld/broker/config"
-	"blumfeld/internal/atomicfile"
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/lib/atomicfile"
+	"blumfeld/internal/lib/textfile"
 )
 
 const (

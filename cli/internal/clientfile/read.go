@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"blumfeld/broker/config"
-	"blumfeld/internal/clientconfig"
-	"blumfeld/internal/spelling"
-	"blumfeld/internal/textfile"
+	"blumfeld/internal/kafka/clientconfig"
+	"blumfeld/internal/lib/spelling"
+	"blumfeld/internal/lib/textfile"
 )
 
 const maxFile = 8 << 20

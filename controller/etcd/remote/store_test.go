@@ -14,7 +14,7 @@ import (
 	"blumfeld/controller/store"
 	"blumfeld/controller/store/storetest"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // compacting adds the method Compact for the tests of package storetest. Only voters compact.

@@ -11,7 +11,7 @@ import (
 
 	"blumfeld/controller/etcd/kv"
 	"blumfeld/controller/store"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // turn is the time in which the store uses one voter. All requests and watches use the same voter. So they leave this voter

@@ -9,7 +9,7 @@ import (
 
 	"blumfeld/controller/etcd/kv"
 	"blumfeld/controller/store"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // maxSilence is the longest time that a watch waits for a message of its voter. Then the watch continues at the next voter.

@@ -22,8 +22,8 @@ import (
 	"blumfeld/cli/terminal"
 	"blumfeld/integration/rawclient"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/background"
 	"blumfeld/internal/fault"
+	"blumfeld/internal/lib/background"
 )
 
 // faulty is a cluster with --faults, whose topic has two partitions with the same leader.

@@ -14,7 +14,7 @@ import (
 
 	"blumfeld/broker"
 	"blumfeld/controller/store"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/logstore/vfs"
 )
 

@@ -17,10 +17,10 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/integration/wait"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
 	"blumfeld/internal/mirror/fence"
 	"blumfeld/internal/mirror/source"
-	"blumfeld/internal/private"
 	"blumfeld/security/acl"
 )
 
@@ -98,13 +98,13 @@ func (p guardedPair) confirm(lines ...string) {
 	p.t.Helper()
 	c := mirror.Confirm{Name: p.name}
 	var shown mirror.ACLs
-	p.dst.Check(p.call(private.MirrorACLs, c, nil, &shown))
+	p.dst.Check(p.call(rpc.MirrorACLs, c, nil, &shown))
 	for _, a := range shown.Waiting {
 		if slices.Contains(p.dst.parseACLs(lines...), a.Binding()) {
 			c.IDs = append(c.IDs, a.ID)
 		}
 	}
-	p.dst.Check(p.call(private.MirrorACLs, c, nil, &shown))
+	p.dst.Check(p.call(rpc.MirrorACLs, c, nil, &shown))
 }
 
 func mirrorRights() []string {

@@ -15,8 +15,8 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/integration/wait"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
 )
 
 // offsetHere returns the offset of partition 0, or -1.
@@ -231,7 +231,7 @@ func TestMirrorTakesTheACLsAndTheFenceToShareGroups(t *testing.T) {
 		p.src.addACLs("ann read group:workers")
 		p.dst.wantACLs("ann read group:workers")
 		var r mirror.FenceRecord
-		p.dst.Check(p.call(private.MirrorFence, mirror.FenceCall{Name: p.name, ClusterID: p.status().Spec.ClusterID, Survey: true}, nil, &r))
+		p.dst.Check(p.call(rpc.MirrorFence, mirror.FenceCall{Name: p.name, ClusterID: p.status().Spec.ClusterID, Survey: true}, nil, &r))
 		if !slices.Equal(r.Groups, []string{"billing", "workers"}) {
 			t.Errorf("the fence covers %v", r.Groups)
 		}

@@ -14,8 +14,8 @@ import (
 
 	"blumfeld/integration/memnet"
 	"blumfeld/integration/wait"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
 )
 
 const mirrorHosts = "blumfeld.mirror.allowed.hosts=10.0.0.0/16"
@@ -82,12 +82,12 @@ func (p *mirrorPair) cut() (heal func()) {
 	return func() { all(p.src.net.Heal) }
 }
 
-func (p *mirrorPair) call(op private.Op, args any, data []byte, result any) error {
+func (p *mirrorPair) call(op rpc.Op, args any, data []byte, result any) error {
 	via := p.via
 	if via == nil {
 		via = p.dst.Admin
 	}
-	_, err := private.New(op, 0, args, data).Do(func(r kmsg.Request) (kmsg.Response, error) { return via.Request(p.t.Context(), r) }, result)
+	_, err := rpc.New(op, 0, args, data).Do(func(r kmsg.Request) (kmsg.Response, error) { return via.Request(p.t.Context(), r) }, result)
 	return err
 }
 
@@ -96,7 +96,7 @@ func (p *mirrorPair) tryCreate(spec mirror.Spec, replace ...string) (plan mirror
 	if spec.Name = p.name; spec.From == nil {
 		spec.From = p.src.Brokers()
 	}
-	err = p.call(private.CreateMirror, mirror.Create{Spec: spec, Replace: replace}, p.login, &plan)
+	err = p.call(rpc.CreateMirror, mirror.Create{Spec: spec, Replace: replace}, p.login, &plan)
 	return plan, err
 }
 
@@ -111,7 +111,7 @@ func (p *mirrorPair) create(spec mirror.Spec, replace ...string) mirror.Plan {
 
 func (p *mirrorPair) pause(paused bool) {
 	p.t.Helper()
-	p.dst.Check(p.call(private.ChangeMirror, mirror.Change{Name: p.name, Paused: &paused}, nil, new(mirror.Spec)))
+	p.dst.Check(p.call(rpc.ChangeMirror, mirror.Change{Name: p.name, Paused: &paused}, nil, new(mirror.Spec)))
 }
 
 func (p *mirrorPair) status() mirror.Status {
@@ -123,7 +123,7 @@ func (p *mirrorPair) awaitStatus(ok func(mirror.Status) bool) (s mirror.Status) 
 	p.t.Helper()
 	wait.For(p.t, func() error {
 		s = mirror.Status{}
-		if err := p.call(private.DescribeMirror, mirror.Named{Name: p.name}, nil, &s); err != nil || ok(s) {
+		if err := p.call(rpc.DescribeMirror, mirror.Named{Name: p.name}, nil, &s); err != nil || ok(s) {
 			return err
 		}
 		wait.Pass(50 * latency)
@@ -155,7 +155,7 @@ func (p *mirrorPair) awaitCaughtUp(topics ...string) mirror.Status {
 
 // tryPromote makes one attempt.
 func (p *mirrorPair) tryPromote(force bool, topics ...string) (proof mirror.Proof, err error) {
-	err = p.call(private.PromoteMirror, mirror.Promote{Name: p.name, Topics: topics, Force: force}, nil, &proof)
+	err = p.call(rpc.PromoteMirror, mirror.Promote{Name: p.name, Topics: topics, Force: force}, nil, &proof)
 	return proof, err
 }
 
@@ -176,13 +176,13 @@ func (p *mirrorPair) promote(force bool, topics ...string) (proof mirror.Proof) 
 func (p *mirrorPair) resync(topics ...string) (r mirror.Resynced) {
 	p.t.Helper()
 	for range 2 {
-		p.dst.Check(p.call(private.ResyncMirror, mirror.Resync{Name: p.name, Topics: topics, Confirmed: r.Topics}, nil, &r))
+		p.dst.Check(p.call(rpc.ResyncMirror, mirror.Resync{Name: p.name, Topics: topics, Confirmed: r.Topics}, nil, &r))
 	}
 	return r
 }
 
 func (p *mirrorPair) delete() error {
-	return p.call(private.DeleteMirror, mirror.Named{Name: p.name}, nil, new(struct{}))
+	return p.call(rpc.DeleteMirror, mirror.Named{Name: p.name}, nil, new(struct{}))
 }
 
 // topic creates a topic at the source, with `records` in each partition. `configs` has keys and values in turn.

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"blumfeld/broker/config"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
 	"blumfeld/internal/mirror/source"
-	"blumfeld/internal/private"
 )
 
 func (p *mirrorPair) wantBadPlan(spec mirror.Spec, kind, text string) mirror.Plan {
@@ -103,7 +103,7 @@ func TestMirrorNeedsRightsAndItsLoginAgain(t *testing.T) {
 
 		p.src.net.Name("kafka.test", p.src.ip(0))
 		move := func(login []byte) error {
-			return p.call(private.ChangeMirror, mirror.Change{Name: p.name, From: []string{"kafka.test:9092"}, NewLogin: login != nil}, login, new(mirror.Spec))
+			return p.call(rpc.ChangeMirror, mirror.Change{Name: p.name, From: []string{"kafka.test:9092"}, NewLogin: login != nil}, login, new(mirror.Spec))
 		}
 		if move(nil) == nil || move(login("wrong")) == nil || !slices.Equal(p.status().Spec.From, p.src.Brokers()) {
 			t.Error("the address changes without the login")

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/integration/wait"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
 )
 
 // startTidyPair starts clusters that look for old records each second.
@@ -154,7 +154,7 @@ func TestFirstPassCountsExpiredRecords(t *testing.T) {
 		copied := p.awaitStatus(func(s mirror.Status) bool { return s.Copied > 0 }).Copied
 		wait.Until(t, "the records have expired", func() bool { return p.startOf(p.src, "t") == 1000 })
 		p.write(p.src, "t", 1, 3)
-		p.dst.Check(p.call(private.ChangeMirror, mirror.Change{Name: p.name, Rate: new(int64(0))}, nil, new(mirror.Spec)))
+		p.dst.Check(p.call(rpc.ChangeMirror, mirror.Change{Name: p.name, Rate: new(int64(0))}, nil, new(mirror.Spec)))
 		p.awaitRemark("expired", fmt.Sprint("t: ", 1000-copied, " offsets"))
 		proof := p.promote(false)
 		if p.wantCuts(proof, 1, 1003, 1003); noteOf(proof.Warnings, "expired") == nil {

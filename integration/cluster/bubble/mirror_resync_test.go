@@ -17,8 +17,8 @@ import (
 	"blumfeld/broker"
 	"blumfeld/broker/api"
 	"blumfeld/integration/wait"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
 	"blumfeld/internal/verdict"
 )
 
@@ -53,7 +53,7 @@ func (p *mirrorPair) wantSetAside(want string) {
 	for i := range p.dst.node {
 		var list verdict.StrayList
 		var got []string
-		p.dst.Check((&mirrorPair{t: p.t, via: p.dst.Broker(i)}).call(private.ListStrays, nil, nil, &list))
+		p.dst.Check((&mirrorPair{t: p.t, via: p.dst.Broker(i)}).call(rpc.ListStrays, nil, nil, &list))
 		for _, s := range list.Strays {
 			got = append(got, fmt.Sprint(s.Topic, "-", s.Partition))
 		}
@@ -71,10 +71,10 @@ func TestResyncTakesOnlyConfirmedPartitions(t *testing.T) {
 		p.awaitCaughtUp("t")
 		p.outrun("t", 0)
 		var r mirror.Resynced
-		p.dst.Check(p.call(private.ResyncMirror, mirror.Resync{Name: p.name}, nil, &r))
+		p.dst.Check(p.call(rpc.ResyncMirror, mirror.Resync{Name: p.name}, nil, &r))
 		p.wantSetAside("")
 		p.outrun("t", 1)
-		p.dst.Check(p.call(private.ResyncMirror, mirror.Resync{Name: p.name, Confirmed: r.Topics}, nil, &r))
+		p.dst.Check(p.call(rpc.ResyncMirror, mirror.Resync{Name: p.name, Confirmed: r.Topics}, nil, &r))
 		p.wantSetAside("t-0")
 		p.resync()
 		p.awaitCaughtUp("t")
@@ -90,7 +90,7 @@ func TestResyncOfARecreatedTopicWaitsForAllReplicas(t *testing.T) {
 		p.awaitCaughtUp("t")
 		p.drop(p.src, "t")
 		p.awaitRemark("trouble", "does not have this topic")
-		if err := p.call(private.ResyncMirror, mirror.Resync{Name: p.name, Topics: []string{"t"}}, nil, new(mirror.Resynced)); err == nil {
+		if err := p.call(rpc.ResyncMirror, mirror.Resync{Name: p.name, Topics: []string{"t"}}, nil, new(mirror.Resynced)); err == nil {
 			t.Error("the last copy can be set aside")
 		}
 		p.topic("t", 1, 1, "retention.ms", "3600000")
@@ -168,7 +168,7 @@ func TestMirrorWayBack(t *testing.T) {
 		back.awaitSetting("t", "retention.ms", "-1")
 		back.awaitSetting("t", "min.insync.replicas", "2")
 
-		err := p.call(private.ResyncMirror, mirror.Resync{Name: p.name, Topics: []string{"t"}}, nil, new(mirror.Resynced))
+		err := p.call(rpc.ResyncMirror, mirror.Resync{Name: p.name, Topics: []string{"t"}}, nil, new(mirror.Resynced))
 		if err == nil || !strings.Contains(err.Error(), "read-only mirror itself") {
 			t.Errorf("a resync from its own copy: %v", err)
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/integration/wait"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
 )
 
 func (p *mirrorPair) awaitSetting(name, key, want string) {
@@ -47,7 +47,7 @@ func TestMirrorFollowsTopicsButNoDeletion(t *testing.T) {
 		p.topic("both", 1, 1)
 		p.awaitRemark("exists", "both")
 		p.wantWaiting("exists", true)
-		p.dst.Check(p.call(private.ChangeMirror, mirror.Change{Name: p.name, Exclude: mirror.Patterns{"both"}}, nil, new(mirror.Spec)))
+		p.dst.Check(p.call(rpc.ChangeMirror, mirror.Change{Name: p.name, Exclude: mirror.Patterns{"both"}}, nil, new(mirror.Spec)))
 		p.drop(p.src, "b")
 		wait.Pass(15 * time.Second)
 		p.wantWaiting("missing", true)
@@ -115,7 +115,7 @@ func TestMirrorStatusIsQuickAndTellsTheTimeLeft(t *testing.T) {
 			p.write(p.src, topic, 1, 1000)
 		}
 		rate := p.create(mirror.Spec{Paused: true}).Bytes / 30
-		p.dst.Check(p.call(private.ChangeMirror, mirror.Change{Name: p.name, Rate: &rate, Paused: new(false)}, nil, new(mirror.Spec)))
+		p.dst.Check(p.call(rpc.ChangeMirror, mirror.Change{Name: p.name, Rate: &rate, Paused: new(false)}, nil, new(mirror.Spec)))
 		s := p.awaitStatus(func(s mirror.Status) bool { return s.Percent >= 50 })
 		if s.SecondsLeft < 10 || s.SecondsLeft > 20 || s.BytesPerSecond < rate/2 || s.BytesPerSecond > 2*rate || s.Copied+s.Lag != 40_000 {
 			t.Errorf("at half of 30 s with %d bytes a second: %+v", rate, s)

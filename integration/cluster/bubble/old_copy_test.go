@@ -12,7 +12,7 @@ import (
 	"blumfeld/broker/join"
 	"blumfeld/controller/store"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/atomicfile"
+	"blumfeld/internal/lib/atomicfile"
 	"blumfeld/logstore/vfs"
 )
 

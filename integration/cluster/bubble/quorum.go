@@ -11,7 +11,7 @@ import (
 
 	"blumfeld/controller/store"
 	"blumfeld/integration/cluster"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // electionTimeout is how long the members of a quorum take to notice that their leader is gone, or that it has no majority.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/integration/rawclient"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/protocol"
 )
 
@@ -20,7 +20,7 @@ func TestCallHasNoMoreRightsThanItsSender(t *testing.T) {
 	super := protocol.Visitor{Principal: "User:ANONYMOUS", Host: "127.0.0.1", Listener: "BROKERS"}
 	forms := map[string]func(uri string) kmsg.Request{
 		"call": func(uri string) kmsg.Request {
-			call := private.New(private.WriteSchemas, 0, map[string]string{"Method": "DELETE", "URI": uri}, nil)
+			call := rpc.New(rpc.WriteSchemas, 0, map[string]string{"Method": "DELETE", "URI": uri}, nil)
 			call.For = &super
 			return call.Request()
 		},

@@ -20,7 +20,7 @@ import (
 
 	"blumfeld/integration/cluster"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // schemaEntry has the fields of the registry's answers that the tests need.

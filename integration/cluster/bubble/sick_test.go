@@ -21,7 +21,7 @@ import (
 	"blumfeld/broker/network"
 	"blumfeld/integration/cluster"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/logstore/vfs"
 )
 

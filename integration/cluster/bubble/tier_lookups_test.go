@@ -13,9 +13,9 @@ import (
 
 	"blumfeld/broker/replica"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/backoff"
 	"blumfeld/internal/bucket/buckettest"
-	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/kafka/listoffsets"
+	"blumfeld/internal/lib/backoff"
 )
 
 // One request must not take all downloads from the consumers. Its last partition needs no bucket.

@@ -20,7 +20,7 @@ import (
 	"blumfeld/integration/rawclient"
 	"blumfeld/integration/wait"
 	"blumfeld/internal/bucket/buckettest"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/protocol/batch"
 )
 
@@ -146,9 +146,9 @@ func TestTierHidesTopicsWithoutDescribe(t *testing.T) {
 		c.fetch(0)
 		c.write(1)
 		c.awaitStatus("tier_damaged")
-		sizes := func() (out private.TierOfTopic) {
+		sizes := func() (out rpc.TierOfTopic) {
 			send := func(in kmsg.Request) (kmsg.Response, error) { return c.Admin.Request(t.Context(), in) }
-			_, err := private.New(private.DescribeTier, 0, nil, []byte(topic)).Do(send, &out)
+			_, err := rpc.New(rpc.DescribeTier, 0, nil, []byte(topic)).Do(send, &out)
 			c.Check(err)
 			return out
 		}

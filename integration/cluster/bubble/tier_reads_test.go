@@ -16,9 +16,9 @@ import (
 
 	"blumfeld/broker"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/backoff"
 	"blumfeld/internal/bucket/buckettest"
-	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/kafka/listoffsets"
+	"blumfeld/internal/lib/backoff"
 )
 
 // oldRecords is a cluster with a tiered topic, all of whose partitions broker 1 leads. The value of a record is "old-OFFSET.".

@@ -18,8 +18,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"blumfeld/internal/backoff"
 	"blumfeld/internal/bucket"
+	"blumfeld/internal/lib/backoff"
 )
 
 // S3 serves a store as one bucket, in path style. It checks no signature. The hooks of a [Mem] give it faults.

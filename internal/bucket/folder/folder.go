@@ -17,8 +17,8 @@ import (
 	"syscall"
 	"time"
 
-	"blumfeld/internal/atomicfile"
 	"blumfeld/internal/bucket"
+	"blumfeld/internal/lib/atomicfile"
 )
 
 const (

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"blumfeld/internal/backoff"
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/bucket/buckettest"
+	"blumfeld/internal/lib/backoff"
 )
 
 var seeds = flag.Int("seeds", 12, "the number of seeds of TestRandomFaults")

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"blumfeld/integration/memnet"
-	"blumfeld/internal/backoff"
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/bucket/buckettest"
+	"blumfeld/internal/lib/backoff"
 )
 
 const address = "127.0.0.1:9000"

@@ -13,7 +13,7 @@ import (
 	"blumfeld/controller/group"
 	"blumfeld/internal/doctor"
 	"blumfeld/internal/grouphistory"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/security/acl"
 )
 
@@ -25,12 +25,12 @@ type Reporter struct {
 	Ledger *Ledger
 	Set    *replica.Set
 	Groups *group.Coordinator
-	Caller func(private.Rights) acl.Client
+	Caller func(rpc.Rights) acl.Client
 	Now    func() time.Time
 }
 
-// Serve is the handler of private.ReportEvidence.
-func (p Reporter) Serve(_ context.Context, c private.Call, rights private.Rights) (any, []byte, error) {
+// Serve is the handler of rpc.ReportEvidence.
+func (p Reporter) Serve(_ context.Context, c rpc.Call, rights rpc.Rights) (any, []byte, error) {
 	var q doctor.Question
 	if err := json.Unmarshal(c.Args, &q); err != nil {
 		return nil, nil, fmt.Errorf("the question is malformed: %.200v", err)
@@ -69,7 +69,7 @@ func (l *Ledger) addSigns(r *doctor.Report) {
 }
 
 // hideSigns applies the ACLs. The right to describe a topic does not show who else uses it.
-func hideSigns(r *doctor.Report, rights private.Rights, user string) {
+func hideSigns(r *doctor.Report, rights rpc.Rights, user string) {
 	r.OnlyOwn = !rights.May(acl.Describe, acl.Cluster())
 	r.Signs = slices.DeleteFunc(r.Signs, func(s doctor.Sign) bool {
 		if s.Act == owns || r.OnlyOwn && s.Client.User != user {
@@ -93,7 +93,7 @@ func hideSigns(r *doctor.Report, rights private.Rights, user string) {
 }
 
 // addLogs loads no idle log.
-func (p Reporter) addLogs(r *doctor.Report, rights private.Rights) {
+func (p Reporter) addLogs(r *doctor.Report, rights rpc.Rights) {
 	r.Logs = make(map[string][]doctor.Log)
 	for t := range p.Set.Image().Topics() {
 		if t.Internal || !rights.May(acl.Describe, acl.Topic(t.Name)) {
@@ -118,7 +118,7 @@ func (p Reporter) addLogs(r *doctor.Report, rights private.Rights) {
 	}
 }
 
-func (p Reporter) addGroups(r *doctor.Report, rights private.Rights) {
+func (p Reporter) addGroups(r *doctor.Report, rights rpc.Rights) {
 	hidden := func(topic string) bool { return !rights.May(acl.Describe, acl.Topic(topic)) }
 	list := slices.DeleteFunc(p.Groups.Survey(), func(g group.Summary) bool { return !rights.May(acl.Describe, acl.Group(g.Group)) })
 	slices.SortFunc(list, func(a, b group.Summary) int { return cmp.Or(b.Members-a.Members, cmp.Compare(a.Group, b.Group)) })

@@ -14,7 +14,7 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/internal/doctor"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 )
 
 // Cluster asks the brokers of a layout that `a` has read, until ctx ends.
@@ -36,7 +36,7 @@ func Cluster(ctx context.Context, a *admin.Client, l *admin.Layout, since time.D
 	}
 	asking.Wait()
 	for i, err := range errs {
-		if errors.Is(err, private.ErrNoCalls) || errors.Is(err, kerr.UnsupportedVersion) {
+		if errors.Is(err, rpc.ErrNoCalls) || errors.Is(err, kerr.UnsupportedVersion) {
 			err = errors.New("it is Apache Kafka or an older Blumfeld, which keeps no evidence")
 		}
 		if err != nil {
@@ -57,7 +57,7 @@ func Cluster(ctx context.Context, a *admin.Client, l *admin.Layout, since time.D
 
 // Broker asks one broker.
 func Broker(send func(kmsg.Request) (kmsg.Response, error), q doctor.Question) (r doctor.Report, err error) {
-	_, err = private.New(private.ReportEvidence, 0, q, nil).Do(send, &r)
+	_, err = rpc.New(rpc.ReportEvidence, 0, q, nil).Do(send, &r)
 	return r, err
 }
 

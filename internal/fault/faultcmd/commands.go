@@ -13,8 +13,8 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
-	"blumfeld/internal/backoff"
 	"blumfeld/internal/fault"
+	"blumfeld/internal/lib/backoff"
 )
 
 // Command returns the command `fault`.

@@ -19,10 +19,10 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 	"blumfeld/controller/txn"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
 	"blumfeld/internal/mirror/manager"
 	"blumfeld/internal/mirror/source"
-	"blumfeld/internal/private"
 	"blumfeld/security/acl"
 )
 
@@ -70,8 +70,8 @@ func (k *Keeper) beforeSeal(ctx context.Context, j *manager.Job, e *mirror.Extra
 }
 
 // Operations returns the handlers of the calls.
-func (k *Keeper) Operations() map[private.Op]private.Handler {
-	return map[private.Op]private.Handler{private.MirrorACLs: k.serveConfirm, private.MirrorFence: k.serveFence, private.MirrorNames: k.serveNames}
+func (k *Keeper) Operations() map[rpc.Op]rpc.Handler {
+	return map[rpc.Op]rpc.Handler{rpc.MirrorACLs: k.serveConfirm, rpc.MirrorFence: k.serveFence, rpc.MirrorNames: k.serveNames}
 }
 
 func again(attempt func() error) (err error) {
@@ -214,7 +214,7 @@ func (k *Keeper) stored(ctx context.Context, name string) (l *ledger, f facts, e
 }
 
 // serveConfirm needs no source, which a standby has lost when its ACLs matter. It stores no confirmation: an ACL that goes and returns waits again.
-func (k *Keeper) serveConfirm(ctx context.Context, call private.Call, _ private.Rights) (any, []byte, error) {
+func (k *Keeper) serveConfirm(ctx context.Context, call rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var c mirror.Confirm

@@ -14,9 +14,9 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
 	"blumfeld/internal/mirror/source"
-	"blumfeld/internal/private"
 	"blumfeld/security/acl"
 )
 
@@ -39,7 +39,7 @@ func (k *Keeper) fences(ctx context.Context, clusterID, name string) (r mirror.F
 	return r, err
 }
 
-func (k *Keeper) serveFence(ctx context.Context, call private.Call, _ private.Rights) (any, []byte, error) {
+func (k *Keeper) serveFence(ctx context.Context, call rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var c mirror.FenceCall

@@ -13,12 +13,12 @@ import (
 	"blumfeld/broker/peer"
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror/manager"
-	"blumfeld/internal/private"
 	"blumfeld/security/acl"
 )
 
-// names is the argument and the result of private.MirrorNames.
+// names is the argument and the result of rpc.MirrorNames.
 type names struct {
 	Mirror    string
 	Resources []acl.Resource
@@ -75,14 +75,14 @@ func (k *Keeper) askNames(ctx context.Context, broker int32, q names) (unused na
 	} else if broker == metadata.NoLeader {
 		return unused, kerr.CoordinatorNotAvailable
 	}
-	_, err = private.New(private.MirrorNames, 0, q, nil).Do(func(in kmsg.Request) (kmsg.Response, error) {
+	_, err = rpc.New(rpc.MirrorNames, 0, q, nil).Do(func(in kmsg.Request) (kmsg.Response, error) {
 		out, err := k.Brokers.Ask(ctx, broker, peer.LagLane, in, 0)
 		return out.Body, err
 	}, &unused)
 	return unused, err
 }
 
-func (k *Keeper) serveNames(ctx context.Context, c private.Call, _ private.Rights) (any, []byte, error) {
+func (k *Keeper) serveNames(ctx context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	var q names
 	if err := json.Unmarshal(c.Args, &q); err != nil {
 		return nil, nil, err

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/backoff"
 )
 
 // budget limits the bytes that the lanes of a link fetch.

@@ -20,7 +20,7 @@ import (
 	"blumfeld/broker/replica"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/background"
+	"blumfeld/internal/lib/background"
 	"blumfeld/internal/mirror"
 )
 

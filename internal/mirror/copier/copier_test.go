@@ -17,7 +17,7 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
-	"blumfeld/internal/background"
+	"blumfeld/internal/lib/background"
 	"blumfeld/internal/mirror"
 	"blumfeld/logstore"
 	"blumfeld/logstore/vfs"

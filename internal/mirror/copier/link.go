@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/background"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/background"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/internal/mirror"
 )
 

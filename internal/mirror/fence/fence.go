@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/admin"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
 	"blumfeld/security/acl"
 )
 
@@ -74,7 +74,7 @@ func begin(ctx context.Context, here kmsg.Requestor, source Source, first mirror
 
 func (r *run) call(ctx context.Context, c mirror.FenceCall) (out mirror.FenceRecord, err error) {
 	c.Name, c.ClusterID = r.name, r.clusterID
-	_, err = private.New(private.MirrorFence, 0, c, nil).Do(func(in kmsg.Request) (kmsg.Response, error) { return r.here.Request(ctx, in) }, &out)
+	_, err = rpc.New(rpc.MirrorFence, 0, c, nil).Do(func(in kmsg.Request) (kmsg.Response, error) { return r.here.Request(ctx, in) }, &out)
 	return out, err
 }
 

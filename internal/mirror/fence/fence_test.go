@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/admin"
+	"blumfeld/internal/kafka/rpc"
+	"blumfeld/internal/kafka/wire"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
-	"blumfeld/internal/wire"
 	"blumfeld/security/acl"
 )
 
@@ -66,11 +66,11 @@ func (w *world) DeleteACLs(_ context.Context, b []acl.Binding) error { return w.
 
 func (w *world) Request(_ context.Context, in kmsg.Request) (kmsg.Response, error) {
 	field, _ := wire.Field(&in.(*kmsg.DescribeClusterRequest).UnknownTags, wire.CallTag)
-	call, _ := private.Parse(field)
+	call, _ := rpc.Parse(field)
 	var c mirror.FenceCall
 	err := json.Unmarshal(call.Args, &c)
 	out := kmsg.NewPtrDescribeClusterResponse()
-	out.UnknownTags.Set(wire.CallTag, private.Result(mirror.FenceRecord{
+	out.UnknownTags.Set(wire.CallTag, rpc.Result(mirror.FenceRecord{
 		Own: words(slices.Collect(maps.Keys(w.recorded))), Topics: []string{"frozen", "orders"}, Groups: []string{"*", "billing"},
 		Sees: c.Probe != nil && w.may("User:mirror", acl.Describe, c.Probe.Binding().Resource),
 	}, nil, err))

@@ -19,9 +19,9 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
 	"blumfeld/internal/mirror/source"
-	"blumfeld/internal/private"
 )
 
 // Options configures a Manager.
@@ -60,33 +60,33 @@ type Manager struct {
 func New(o Options) *Manager { return &Manager{o: o} }
 
 // Operations returns the handlers of the calls.
-func (m *Manager) Operations() map[private.Op]private.Handler {
-	return map[private.Op]private.Handler{
-		private.PlanMirror:     withLogin(m.plan),
-		private.CreateMirror:   withLogin(m.Create),
-		private.ChangeMirror:   withLogin(m.change),
-		private.ProbeMirror:    withLogin(m.probe),
-		private.ResyncMirror:   plain(m.resync),
-		private.PromoteMirror:  plain(m.promote),
-		private.DeleteMirror:   plain(m.delete),
-		private.MirrorProgress: plain(m.report),
-		private.DescribeMirror: handler(m.serveStatus),
-		private.ListMirrors:    handler(m.serveList),
+func (m *Manager) Operations() map[rpc.Op]rpc.Handler {
+	return map[rpc.Op]rpc.Handler{
+		rpc.PlanMirror:     withLogin(m.plan),
+		rpc.CreateMirror:   withLogin(m.Create),
+		rpc.ChangeMirror:   withLogin(m.change),
+		rpc.ProbeMirror:    withLogin(m.probe),
+		rpc.ResyncMirror:   plain(m.resync),
+		rpc.PromoteMirror:  plain(m.promote),
+		rpc.DeleteMirror:   plain(m.delete),
+		rpc.MirrorProgress: plain(m.report),
+		rpc.DescribeMirror: handler(m.serveStatus),
+		rpc.ListMirrors:    handler(m.serveList),
 	}
 }
 
-func plain[A, R any](f func(context.Context, A) (R, error)) private.Handler {
-	return handler(func(ctx context.Context, args A, _ []byte, _ private.Rights) (R, error) { return f(ctx, args) })
+func plain[A, R any](f func(context.Context, A) (R, error)) rpc.Handler {
+	return handler(func(ctx context.Context, args A, _ []byte, _ rpc.Rights) (R, error) { return f(ctx, args) })
 }
 
-func withLogin[A, R any](f func(context.Context, A, []byte) (R, error)) private.Handler {
-	return handler(func(ctx context.Context, args A, login []byte, _ private.Rights) (R, error) {
+func withLogin[A, R any](f func(context.Context, A, []byte) (R, error)) rpc.Handler {
+	return handler(func(ctx context.Context, args A, login []byte, _ rpc.Rights) (R, error) {
 		return f(ctx, args, login)
 	})
 }
 
-func handler[A, R any](f func(context.Context, A, []byte, private.Rights) (R, error)) private.Handler {
-	return func(ctx context.Context, c private.Call, rights private.Rights) (any, []byte, error) {
+func handler[A, R any](f func(context.Context, A, []byte, rpc.Rights) (R, error)) rpc.Handler {
+	return func(ctx context.Context, c rpc.Call, rights rpc.Rights) (any, []byte, error) {
 		var args A
 		if err := json.Unmarshal(c.Args, &args); err != nil {
 			return nil, nil, invalid("the arguments are malformed: %.200v", err)

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
 )
 
 type reply[R any] struct {
@@ -19,7 +19,7 @@ type reply[R any] struct {
 }
 
 // askBrokers makes a call to all live brokers at once. `local` answers for this one.
-func askBrokers[R any](ctx context.Context, m *Manager, limit time.Duration, call private.Call, local func(context.Context) (R, error)) (all []reply[R]) {
+func askBrokers[R any](ctx context.Context, m *Manager, limit time.Duration, call rpc.Call, local func(context.Context) (R, error)) (all []reply[R]) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for _, b := range m.o.Controller.Image().Brokers() {
@@ -43,7 +43,7 @@ func askBrokers[R any](ctx context.Context, m *Manager, limit time.Duration, cal
 	return all
 }
 
-// question is the argument of private.MirrorProgress.
+// question is the argument of rpc.MirrorProgress.
 type question struct {
 	Name     string
 	Revision int64 // the answer waits until the broker's partitions have it
@@ -86,7 +86,7 @@ func unknownProgress(at Place, state *metadata.PartitionState) mirror.Progress {
 }
 
 func (m *Manager) reports(ctx context.Context, limit time.Duration, q question) []reply[report] {
-	return askBrokers(ctx, m, limit, private.New(private.MirrorProgress, 0, q, nil), func(ctx context.Context) (report, error) { return m.report(ctx, q) })
+	return askBrokers(ctx, m, limit, rpc.New(rpc.MirrorProgress, 0, q, nil), func(ctx context.Context) (report, error) { return m.report(ctx, q) })
 }
 
 // gather returns what the leaders of j.Image know. With withPoll it also returns the last poll, or else what that has stored.

@@ -14,9 +14,9 @@ import (
 	"blumfeld/broker/config"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/kafka/listoffsets"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
 )
 
 const (
@@ -62,7 +62,7 @@ func (m *Manager) fillPlan(ctx context.Context, j *Job, s *survey, plan *mirror.
 	plan.Problems, plan.Warnings = append(notes(plan.Problems), p.problems...).short(), append(p.warnings, plan.Warnings...).short()
 }
 
-// probing is the argument of private.ProbeMirror.
+// probing is the argument of rpc.ProbeMirror.
 type probing struct {
 	Spec    mirror.Spec
 	Brokers []mirror.SourceBroker
@@ -104,13 +104,13 @@ func (p *planner) checkAddresses(ctx context.Context) {
 	q := probing{p.Spec, p.s.brokers}
 	p.plan.Brokers, p.plan.Free = slices.Clone(p.s.brokers), 0
 	local := func(ctx context.Context) (probed, error) { return p.m.probe(ctx, q, p.Login) }
-	for _, r := range askBrokers(ctx, p.m, sourceTimeout+patience, private.New(private.ProbeMirror, 0, q, p.Login), local) {
+	for _, r := range askBrokers(ctx, p.m, sourceTimeout+patience, rpc.New(rpc.ProbeMirror, 0, q, p.Login), local) {
 		if r.err != nil || min(p.plan.Free, r.result.Free) < 0 {
 			p.plan.Free = -1
 		} else {
 			p.plan.Free = plus(p.plan.Free, r.result.Free)
 		}
-		if _, refused := errors.AsType[private.Refusal](r.err); refused && errors.Is(r.err, kerr.ClusterAuthorizationFailed) {
+		if _, refused := errors.AsType[rpc.Refusal](r.err); refused && errors.Is(r.err, kerr.ClusterAuthorizationFailed) {
 			p.warnings.add("address", "", "Set blumfeld.mirror.allowed.hosts.", "broker %d cannot tell brokers from clients, so its way to the source is not checked", r.broker)
 			continue
 		} else if r.err != nil {

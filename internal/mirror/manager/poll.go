@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/background"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/lib/background"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/internal/mirror"
 	"blumfeld/internal/mirror/source"
 )

@@ -9,8 +9,8 @@ import (
 
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/backoff"
-	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/kafka/listoffsets"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/internal/mirror"
 	"blumfeld/internal/mirror/copier"
 )

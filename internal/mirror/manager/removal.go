@@ -5,7 +5,7 @@ import (
 
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/kafka/listoffsets"
 )
 
 // This file is about the oldest records of a copy: who may remove them, and whether it lacks some.

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/config"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
 	"blumfeld/security/acl"
 )
 
@@ -114,7 +114,7 @@ func TestBadSettings(t *testing.T) {
 	}
 }
 
-type describer struct{ private.Rights }
+type describer struct{ rpc.Rights }
 
 func (describer) May(op acl.Operation, r acl.Resource) bool {
 	return op == acl.Describe && r.Name != "secret"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/internal/listoffsets"
+	"blumfeld/internal/kafka/listoffsets"
 	"blumfeld/internal/mirror"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
 )
 
 func aclsCommand(c *call.Call) *cobra.Command {
@@ -20,7 +20,7 @@ func aclsCommand(c *call.Call) *cobra.Command {
 	confirm := cmd.Flags().Bool("confirm", false, "copy the ACLs with these ids, or all that are listed")
 	named(c, cmd, func(ctx context.Context, m *client, ids []string) error {
 		var before, after mirror.ACLs
-		if err := m.do(ctx, private.MirrorACLs, mirror.Confirm{Name: m.name}, nil, &before); err != nil {
+		if err := m.do(ctx, rpc.MirrorACLs, mirror.Confirm{Name: m.name}, nil, &before); err != nil {
 			return err
 		}
 		before.Waiting = slices.DeleteFunc(before.Waiting, func(a mirror.ACL) bool { return len(ids) > 0 && !slices.Contains(ids, a.ID) })
@@ -47,7 +47,7 @@ func aclsCommand(c *call.Call) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := m.do(ctx, private.MirrorACLs, shown, nil, &after); err != nil {
+		if err := m.do(ctx, rpc.MirrorACLs, shown, nil, &after); err != nil {
 			return err
 		}
 		return c.Print(after, func() error {

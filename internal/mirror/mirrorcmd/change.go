@@ -9,15 +9,15 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
 )
 
 // change prints `done` with the name of the mirror.
 func (m *client) change(ctx context.Context, change mirror.Change, login []byte, done string) error {
 	var spec mirror.Spec
 	change.Name = m.name
-	if err := m.do(ctx, private.ChangeMirror, change, login, &spec); err != nil {
+	if err := m.do(ctx, rpc.ChangeMirror, change, login, &spec); err != nil {
 		return err
 	}
 	lacks := func(stored, added mirror.Patterns) bool {
@@ -77,7 +77,7 @@ func resyncCommand(c *call.Call) *cobra.Command {
 	dryRun := cmd.Flags().Bool("dry-run", false, dryUsage)
 	return named(c, cmd, func(ctx context.Context, m *client, topics []string) error {
 		var plan, done mirror.Resynced
-		if err := m.do(ctx, private.ResyncMirror, mirror.Resync{Name: m.name, Topics: topics}, nil, &plan); err != nil {
+		if err := m.do(ctx, rpc.ResyncMirror, mirror.Resync{Name: m.name, Topics: topics}, nil, &plan); err != nil {
 			return err
 		}
 		if *dryRun || len(plan.Topics) == 0 {
@@ -86,7 +86,7 @@ func resyncCommand(c *call.Call) *cobra.Command {
 		if err := c.Confirm(ctx, "Copy them anew?", func(t *terminal.Terminal) { printResync(t, plan) }); err != nil {
 			return err
 		}
-		if err := m.do(ctx, private.ResyncMirror, mirror.Resync{Name: m.name, Topics: topics, Confirmed: plan.Topics}, nil, &done); err != nil {
+		if err := m.do(ctx, rpc.ResyncMirror, mirror.Resync{Name: m.name, Topics: topics, Confirmed: plan.Topics}, nil, &done); err != nil {
 			return err
 		}
 		if !done.Done {
@@ -139,7 +139,7 @@ func deleteCommand(c *call.Call) *cobra.Command {
 		if err := c.Confirm(ctx, fmt.Sprintf("Delete the mirror %s?", m.name), plan); err != nil {
 			return err
 		}
-		if err := m.do(ctx, private.DeleteMirror, mirror.Named{Name: m.name}, nil, new(struct{})); err != nil {
+		if err := m.do(ctx, rpc.DeleteMirror, mirror.Named{Name: m.name}, nil, new(struct{})); err != nil {
 			return err
 		}
 		return c.Print(s, func() error { c.Printf("Deleted the mirror %s.\n", m.name); return nil })

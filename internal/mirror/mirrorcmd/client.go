@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/cli/call"
-	"blumfeld/internal/backoff"
+	"blumfeld/internal/kafka/rpc"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
 )
 
 const (
@@ -78,7 +78,7 @@ func named(c *call.Call, cmd *cobra.Command, run func(ctx context.Context, m *cl
 }
 
 func refused(err error) bool {
-	_, ok := errors.AsType[private.Refusal](err)
+	_, ok := errors.AsType[rpc.Refusal](err)
 	return ok
 }
 
@@ -116,18 +116,18 @@ func (m *client) Request(ctx context.Context, in kmsg.Request) (kmsg.Response, e
 }
 
 // do makes a call, once.
-func (m *client) do(ctx context.Context, op private.Op, args any, login []byte, result any) error {
+func (m *client) do(ctx context.Context, op rpc.Op, args any, login []byte, result any) error {
 	patience := max(m.Timeout, sourceTime)
 	switch op {
-	case private.ListMirrors, private.DescribeMirror:
+	case rpc.ListMirrors, rpc.DescribeMirror:
 		patience = cmp.Or(m.Timeout, call.DefaultTimeout)
-	case private.PromoteMirror: // clients wait, and another broker can go on
+	case rpc.PromoteMirror: // clients wait, and another broker can go on
 		patience = sourceTime / 2
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	_, err := private.New(op, 0, args, login).Do(func(in kmsg.Request) (kmsg.Response, error) { return m.Request(ctx, in) }, result)
-	if errors.Is(err, private.ErrNoCalls) || errors.Is(err, kerr.UnsupportedVersion) {
+	_, err := rpc.New(op, 0, args, login).Do(func(in kmsg.Request) (kmsg.Response, error) { return m.Request(ctx, in) }, result)
+	if errors.Is(err, rpc.ErrNoCalls) || errors.Is(err, kerr.UnsupportedVersion) {
 		return call.Errorf(call.Failed, "this broker has no mirrors: %w", err).Try("-b names the Blumfeld that gets the copy, and --from the source.")
 	}
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
@@ -139,12 +139,12 @@ func (m *client) do(ctx context.Context, op private.Op, args any, login []byte, 
 
 func (m *client) list(ctx context.Context) ([]mirror.Status, error) {
 	var l mirror.List
-	err := m.do(ctx, private.ListMirrors, nil, nil, &l)
+	err := m.do(ctx, rpc.ListMirrors, nil, nil, &l)
 	return l.Mirrors, err
 }
 
 func (m *client) status(ctx context.Context) (s mirror.Status, err error) {
-	err = m.do(ctx, private.DescribeMirror, mirror.Named{Name: m.name}, nil, &s)
+	err = m.do(ctx, rpc.DescribeMirror, mirror.Named{Name: m.name}, nil, &s)
 	return s, err
 }
 

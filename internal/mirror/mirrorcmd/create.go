@@ -11,9 +11,9 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/kafka/rpc"
+	"blumfeld/internal/lib/units"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
-	"blumfeld/internal/units"
 	"blumfeld/internal/verdict"
 )
 
@@ -86,9 +86,9 @@ func (o *creation) run(ctx context.Context, m *client) error {
 	if o.spec.From == nil {
 		return call.Errorf(call.Usage, "the mirror has no source").Try("Add --from HOST:PORT.")
 	}
-	op := private.CreateMirror // it checks first, and replaces only the topics that it is given
+	op := rpc.CreateMirror // it checks first, and replaces only the topics that it is given
 	if o.dryRun || o.replace {
-		op = private.PlanMirror
+		op = rpc.PlanMirror
 	}
 	var plan mirror.Plan
 	if err := m.do(ctx, op, mirror.Create{Spec: o.spec}, login, &plan); err != nil {
@@ -104,7 +104,7 @@ func (o *creation) run(ctx context.Context, m *client) error {
 			}
 		}
 		plan = mirror.Plan{}
-		if err := m.do(ctx, private.CreateMirror, confirmed, login, &plan); err != nil {
+		if err := m.do(ctx, rpc.CreateMirror, confirmed, login, &plan); err != nil {
 			return err
 		}
 	}

@@ -11,8 +11,8 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/private"
 )
 
 type promotion struct {
@@ -90,7 +90,7 @@ func (m *client) promote(ctx context.Context, request mirror.Promote) error {
 	news := news{t: m.Notes()}
 	err := m.repeat(ctx, func() (bool, error) {
 		proof = mirror.Proof{}
-		err := m.do(ctx, private.PromoteMirror, request, nil, &proof)
+		err := m.do(ctx, rpc.PromoteMirror, request, nil, &proof)
 		if !proof.Stuck && news.due(proof.Waiting) {
 			news.print(proof.Waiting)
 		}

@@ -7,7 +7,7 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/cli/call"
-	"blumfeld/internal/units"
+	"blumfeld/internal/lib/units"
 )
 
 // The functions of this file read the values of flags. None takes "", which is what an unset variable of a script becomes.

@@ -14,8 +14,8 @@ import (
 
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror/manager"
-	"blumfeld/internal/private"
 )
 
 // Coordinators reaches the group coordinators of this cluster.
@@ -27,7 +27,7 @@ type Coordinators struct {
 	Topic       func(context.Context) (*metadata.Topic, error)
 	PartitionOf func(group string, partitions int) int32
 	// Call returns the data of another broker's answer.
-	Call func(ctx context.Context, broker int32, c private.Call) ([]byte, error)
+	Call func(ctx context.Context, broker int32, c rpc.Call) ([]byte, error)
 	// ShareStart returns the start offset that a share group has here, or -1.
 	ShareStart func(ctx context.Context, group string, topic [16]byte, partition int32) (int64, error)
 }
@@ -38,7 +38,7 @@ const (
 	shareTimeout = 3 * time.Second
 )
 
-// request is the data of private.MirrorOffsets. It either reads or writes.
+// request is the data of rpc.MirrorOffsets. It either reads or writes.
 type request struct {
 	Partitions []int32  `json:"partitions,omitempty"` // of __consumer_offsets
 	Topics     []string `json:"topics,omitempty"`
@@ -173,14 +173,14 @@ func (c *Coordinators) ask(ctx context.Context, broker int32, r request) (answer
 		return c.answer(ctx, r)
 	}
 	data, _ := json.Marshal(r)
-	if data, err = c.Call(ctx, broker, private.New(private.MirrorOffsets, 0, nil, data)); err == nil {
+	if data, err = c.Call(ctx, broker, rpc.New(rpc.MirrorOffsets, 0, nil, data)); err == nil {
 		err = json.Unmarshal(data, &answer)
 	}
 	return answer, err
 }
 
-// Serve is the handler of private.MirrorOffsets.
-func (c *Coordinators) Serve(ctx context.Context, call private.Call, _ private.Rights) (any, []byte, error) {
+// Serve is the handler of rpc.MirrorOffsets.
+func (c *Coordinators) Serve(ctx context.Context, call rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	var r request
 	if json.Unmarshal(call.Data, &r) != nil {
 		return nil, nil, kerr.InvalidRequest

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
 	"blumfeld/internal/mirror/manager"
-	"blumfeld/internal/private"
 )
 
 func TestOffsetsStayWithinTheCopy(t *testing.T) {
@@ -43,7 +43,7 @@ func TestOlderCoordinatorGetsOnlyCommits(t *testing.T) {
 		Topic: func(context.Context) (*metadata.Topic, error) {
 			return &metadata.Topic{Partitions: []metadata.PartitionState{{Leader: 2}}}, nil
 		},
-		Call: func(_ context.Context, _ int32, call private.Call) ([]byte, error) {
+		Call: func(_ context.Context, _ int32, call rpc.Call) ([]byte, error) {
 			var known struct{ Write json.RawMessage }
 			err := json.Unmarshal(call.Data, &known)
 			return known.Write, err

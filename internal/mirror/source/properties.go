@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"blumfeld/internal/clientconfig"
+	"blumfeld/internal/kafka/clientconfig"
 	"blumfeld/security/jaas"
 	"blumfeld/security/login"
 	"blumfeld/security/oauth"

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"blumfeld/internal/clientconfig"
+	"blumfeld/internal/kafka/clientconfig"
 )
 
 func TestStoresBecomeValues(t *testing.T) {

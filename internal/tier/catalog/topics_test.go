@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/backoff"
 	"blumfeld/internal/bucket/buckettest"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/internal/tier"
 )
 

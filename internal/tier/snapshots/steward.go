@@ -19,9 +19,9 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
-	"blumfeld/internal/background"
-	"blumfeld/internal/backoff"
 	"blumfeld/internal/bucket"
+	"blumfeld/internal/lib/background"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/internal/tier"
 	"blumfeld/internal/tier/catalog"
 )

@@ -9,7 +9,7 @@ import (
 
 	"blumfeld/broker/replica"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/background"
+	"blumfeld/internal/lib/background"
 	"blumfeld/internal/tier"
 )
 

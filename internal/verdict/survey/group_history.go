@@ -8,7 +8,7 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/internal/grouphistory"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 )
 
 // GroupHistory asks the coordinator of a group. The result is nil without an error if this broker keeps no histories.
@@ -19,7 +19,7 @@ func GroupHistory(ctx context.Context, a *admin.Client, g *admin.Group) (*grouph
 		return admin.Ask[kmsg.Response](ctx, a, g.Coordinator, in)
 	}
 	var h grouphistory.History
-	switch _, err := private.New(private.GroupHistory, 0, nil, []byte(g.Name)).Do(send, &h); {
+	switch _, err := rpc.New(rpc.GroupHistory, 0, nil, []byte(g.Name)).Do(send, &h); {
 	case lacksOperation(err):
 		return nil, nil
 	case err != nil:

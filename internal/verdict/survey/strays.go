@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/admin"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/verdict"
 )
 
@@ -23,7 +23,7 @@ func Strays(ctx context.Context, a *admin.Client, brokers []int32) (all []verdic
 	for i, id := range brokers {
 		asking.Go(func() {
 			send := func(in kmsg.Request) (kmsg.Response, error) { return admin.Ask[kmsg.Response](ctx, a, id, in) }
-			_, errs[i] = private.New(private.ListStrays, 0, nil, nil).Do(send, &answers[i])
+			_, errs[i] = rpc.New(rpc.ListStrays, 0, nil, nil).Do(send, &answers[i])
 		})
 	}
 	asking.Wait()
@@ -36,5 +36,5 @@ func Strays(ctx context.Context, a *admin.Client, brokers []int32) (all []verdic
 }
 
 func lacksOperation(err error) bool {
-	return errors.Is(err, private.ErrNoCalls) || errors.Is(err, kerr.UnsupportedVersion)
+	return errors.Is(err, rpc.ErrNoCalls) || errors.Is(err, kerr.UnsupportedVersion)
 }

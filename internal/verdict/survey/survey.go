@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/admin"
-	"blumfeld/internal/backoff"
-	"blumfeld/internal/private"
+	"blumfeld/internal/kafka/rpc"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/internal/verdict"
 )
 
@@ -75,7 +75,7 @@ func reports(ctx context.Context, a *admin.Client, brokers []int32) (all map[int
 	for i, id := range brokers {
 		asking.Go(func() {
 			send := func(in kmsg.Request) (kmsg.Response, error) { return admin.Ask[kmsg.Response](ctx, a, id, in) }
-			_, errs[i] = private.New(private.ReportHealth, 0, nil, nil).Do(send, &answers[i])
+			_, errs[i] = rpc.New(rpc.ReportHealth, 0, nil, nil).Do(send, &answers[i])
 		})
 	}
 	asking.Wait()

@@ -1,4 +1,4 @@
-package private
+package rpc
 
 // The operations on mirrors. Any broker answers. Package mirror has the arguments and results.
 const (

@@ -1,4 +1,4 @@
-package private
+package rpc
 
 // DescribeTier asks any broker what the bucket has of a topic. The data of the call is the name, and the result is a TierOfTopic.
 const DescribeTier Op = "tier.describe"

@@ -1,4 +1,4 @@
-package private
+package rpc
 
 import (
 	"encoding/json"
@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/internal/wire"
+	"blumfeld/internal/kafka/wire"
 	"blumfeld/protocol"
 )
 

@@ -1,4 +1,4 @@
-package private
+package rpc
 
 // The operations on the ACLs and schemas of mirrors.
 const (

@@ -1,10 +1,10 @@
-// Package private owns the form of the one call that carries all operations which Kafka's protocol lacks. It must not know connections, or
+// Package rpc owns the form of the one call that carries all operations which Kafka's protocol lacks. It must not know connections, or
 // who may call what: broker/api has the table of operations.
 //
 // A call and its result are each a line of JSON and then raw bytes, in a tagged field of DescribeCluster. That API needs a login, and
 // every listener and client library has it. An API key of our own would have to be advertised to all clients, and a server that lacks it would
 // hang up instead of answering.
-package private
+package rpc
 
 import (
 	"bytes"
@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/internal/wire"
+	"blumfeld/internal/kafka/wire"
 	"blumfeld/protocol"
 	"blumfeld/security/acl"
 )

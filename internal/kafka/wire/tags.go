@@ -2,7 +2,7 @@
 package wire
 
 // Kafka counts its tags from 0, and skips these. A number counts only within its API. Released nodes send them, so none can change.
-// A new operation needs no tag: see package private.
+// A new operation needs no tag: see package rpc.
 const (
 	FullTag     = 10000  // BrokerHeartbeat: the disk is full
 	SizesTag    = 10001  // DescribeLogDirs: the active controller asks

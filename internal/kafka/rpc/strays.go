@@ -1,4 +1,4 @@
-package private
+package rpc
 
 // The operations on the folders that belong to no replica.
 const (

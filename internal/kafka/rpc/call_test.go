@@ -1,4 +1,4 @@
-package private
+package rpc
 
 import (
 	"bytes"
@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/internal/wire"
+	"blumfeld/internal/kafka/wire"
 	"blumfeld/protocol"
 )
 
