@@ -14,8 +14,8 @@ import (
 	"blumfeld/broker/api"
 	"blumfeld/broker/cluster"
 	"blumfeld/broker/config"
-	"blumfeld/broker/internal/hint"
 	"blumfeld/broker/internal/reset"
+	"blumfeld/broker/internal/rollback"
 	"blumfeld/broker/logdirs"
 	"blumfeld/broker/network"
 	"blumfeld/broker/settings"
@@ -118,10 +118,10 @@ func Run(ctx context.Context, c Config) error {
 	ready := c.Ready
 	c.Ready = func(s Started) { once.Do(func() { ready(s) }) }
 	for {
-		if err := runOnce(ctx, c); err != hint.ErrStartAgain {
+		if err := runOnce(ctx, c); err != rollback.ErrStartAgain {
 			return err
 		}
-		c.Logger.Warn(hint.ErrStartAgain.Error())
+		c.Logger.Warn(rollback.ErrStartAgain.Error())
 	}
 }
 

@@ -2,14 +2,14 @@ package broker
 
 import (
 	"blumfeld/broker/api"
-	"blumfeld/broker/internal/mend"
+	"blumfeld/broker/internal/logrepair"
 	"blumfeld/broker/settings"
 	"blumfeld/internal/kafka/rpc"
 )
 
 // addMender serves the checks of logs, and adds the damaged ones to the broker's report.
-func (n *node) addMender(deps *api.Deps, live *settings.Live) *mend.Mender {
-	m := mend.New(mend.Options{
+func (n *node) addMender(deps *api.Deps, live *settings.Live) *logrepair.Mender {
+	m := logrepair.New(logrepair.Options{
 		NodeID: deps.NodeID, Set: deps.Partitions, Controller: n.controller, Settings: live.Topic, Connect: n.cluster.Peers().Broker,
 		Damaged: n.dirs.Damaged(), Shed: n.keeper.Shed, Logger: n.Logger,
 	})

@@ -18,7 +18,7 @@ import (
 	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/lib/background"
 	"blumfeld/internal/lib/backoff"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 // addReport lets the broker tell its part of the verdict on health.
@@ -26,7 +26,7 @@ func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
 	n.self = &selfcheck.Broker{
 		Controller: n.controller, Set: deps.Partitions, Readiness: n.readiness, Unreached: n.links.broken,
 		Values: settings.NewLive(n.Values, n.controller.Image).At,
-		Checks: []func(*verdict.Verdict, selfcheck.Sees){schemas.AddFindings},
+		Checks: []func(*status.Verdict, selfcheck.Sees){schemas.AddFindings},
 	}
 	deps.Operations[rpc.ReportHealth] = n.self.Serve
 	n.keepStrays(deps)
@@ -35,8 +35,8 @@ func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
 }
 
 // readiness says whether this node can serve clients. A missing majority is never the cause by itself, but it is why a cause does not end.
-func (n *node) readiness() verdict.Readiness {
-	r := verdict.Readiness{Node: settings.NodeID(n.Values), Starting: n.ready.started.Load() == nil, NoVote: n.noVote.Load()}
+func (n *node) readiness() status.Readiness {
+	r := status.Readiness{Node: settings.NodeID(n.Values), Starting: n.ready.started.Load() == nil, NoVote: n.noVote.Load()}
 	if r.Joined = n.keyring != nil && n.keyring.Joined(); r.Joined {
 		r.KeysSince = n.keyring.Since().Unix()
 	}

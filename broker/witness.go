@@ -5,14 +5,14 @@ import (
 	"fmt"
 
 	"blumfeld/broker/cluster"
-	"blumfeld/broker/internal/hint"
+	"blumfeld/broker/internal/rollback"
 	"blumfeld/broker/settings"
 	"blumfeld/internal/lib/background"
 )
 
 // joinAsWitness registers a broker that notices it if the metadata of its cluster is older than what it has seen.
 func (n *node) joinAsWitness(ctx context.Context, b cluster.Broker) error {
-	w := &hint.Witness{
+	w := &rollback.Witness{
 		NodeID: settings.NodeID(n.Values), Controller: n.controller, Store: n.store, Inventory: n.dirs.Inventory, Fail: n.fail, Now: n.Now, Logger: n.Logger,
 	}
 	if !n.cluster.Alone() {

@@ -10,7 +10,7 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/kafka/wire"
-	"blumfeld/internal/sickness"
+	"blumfeld/internal/status/degraded"
 	"blumfeld/internal/version"
 	"blumfeld/protocol"
 )
@@ -67,7 +67,7 @@ func describeCluster(_ context.Context, d *Deps, r *Request) Reply {
 	}
 	image := d.Partitions.Image()
 	out.ClusterID = image.ClusterID()
-	sickness.Tell(in, out, func() sickness.View { return sickView(image) })
+	degraded.Tell(in, out, func() degraded.View { return sickView(image) })
 	out.Brokers = clusterBrokers(d, r, image, r.Version >= 2 && in.IncludeFencedBrokers)
 	// The response names the controller only if the list of brokers contains the controller.
 	for _, b := range out.Brokers {

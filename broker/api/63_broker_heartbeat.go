@@ -7,7 +7,7 @@ import (
 
 	"blumfeld/controller/liveness"
 	"blumfeld/internal/kafka/wire"
-	"blumfeld/internal/sickness"
+	"blumfeld/internal/status/degraded"
 )
 
 // BrokerHeartbeat has key 63 and versions 0 to 2. Brokers send it to the active controller. Only the controller listener
@@ -15,7 +15,7 @@ import (
 //
 // Deviation: the request's field for the metadata offset contains a revision of the metadata store. The broker
 // ignores the log directories in the request. A tagged field that Kafka does not have says that the sender's disk is full. Another one
-// has its sickness.Report. In the response this field is not empty if the sender must probe the other brokers.
+// has its degraded.Report. In the response this field is not empty if the sender must probe the other brokers.
 
 func brokerHeartbeat(ctx context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.BrokerHeartbeatRequest)
@@ -25,7 +25,7 @@ func brokerHeartbeat(ctx context.Context, d *Deps, r *Request) Reply {
 	}
 	in.UnknownTags.Each(func(tag uint32, _ []byte) { beat.Full = beat.Full || tag == liveness.FullTag })
 	if field, ok := wire.Field(&in.UnknownTags, wire.SickTag); ok {
-		beat.Report = sickness.ParseReport(field)
+		beat.Report = degraded.ParseReport(field)
 	}
 	reply, err := d.Controller.Heartbeat(ctx, beat)
 	if err != nil {

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/sickness"
+	"blumfeld/internal/status/degraded"
 )
 
 // Deviation: Metadata keeps clients away from a broker that runs but cannot do its work.
@@ -26,8 +26,8 @@ func shunned(image *metadata.Image, b metadata.Broker) bool {
 	return true
 }
 
-func sickView(image *metadata.Image) sickness.View {
-	v := sickness.View{Revision: image.Revision(), Sick: make(map[int32]sickness.Kind)}
+func sickView(image *metadata.Image) degraded.View {
+	v := degraded.View{Revision: image.Revision(), Sick: make(map[int32]degraded.Kind)}
 	for _, b := range image.Brokers() {
 		if b.Sick != "" {
 			v.Sick[b.ID] = b.Sick

@@ -13,7 +13,7 @@ import (
 	"blumfeld/broker/peer"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/lib/backoff"
-	"blumfeld/internal/sickness"
+	"blumfeld/internal/status/degraded"
 )
 
 // The times between two looks. A single node has nobody to hand over to, so it need not wake up often.
@@ -25,16 +25,16 @@ const (
 
 // checkup is what the looks of a broker at itself share with its heartbeats and its readiness.
 type checkup struct {
-	conduct       atomic.Pointer[sickness.Conduct] // nil before the first look
+	conduct       atomic.Pointer[degraded.Conduct] // nil before the first look
 	heard, survey atomic.Bool                      // a heartbeat was answered since the last look; the last answer
 	unanswered    atomic.Bool                      // no heartbeat was answered for a whole session before the last look
 }
 
-func (c *checkup) report() *sickness.Report {
+func (c *checkup) report() *degraded.Report {
 	if conduct := c.conduct.Load(); conduct != nil {
 		return &conduct.Report
 	}
-	return new(sickness.Report)
+	return new(degraded.Report)
 }
 
 // ready returns why the broker cannot do its work, or nil.
@@ -53,10 +53,10 @@ func (m *Member) activeController(votes bool) int32 {
 	return m.store.Leader()
 }
 
-// examine collects the signs for sickness.Self, and acts on its decisions. It must never wait for a disk, a partition or another node.
+// examine collects the signs for degraded.Self, and acts on its decisions. It must never wait for a disk, a partition or another node.
 func (m *Member) examine(b Broker, alone func() bool) {
-	var self sickness.Self
-	var last sickness.Conduct
+	var self degraded.Self
+	var last degraded.Conduct
 	var unheard time.Duration
 	admitted := false
 	probes := probes{m: m, running: make(map[int32]*probe)}
@@ -70,7 +70,7 @@ func (m *Member) examine(b Broker, alone func() bool) {
 		}
 		me, _ := image.Broker(m.id)
 		dir, busy := b.Dirs.Hanging(pause)
-		signs := sickness.Signs{
+		signs := degraded.Signs{
 			Passed: pause, DiskHangs: dir != "", Doubts: b.Replication != nil && b.Replication.Unanswered(), Confirmed: b.Set.Current(),
 			Heard: unheard < m.Contact().Lasts, Survey: m.checkup.survey.Load(), Marked: me.Sick, Known: image.Revision(), Applied: applied.Revision(),
 		}
@@ -80,8 +80,8 @@ func (m *Member) examine(b Broker, alone func() bool) {
 		m.checkup.conduct.Store(&c)
 		b.Set.Outdate(c.Outdated)
 		probes.keep(image, c.Probe && !alone())
-		if c.Dismiss != sickness.Nobody {
-			b.Server.Dismiss(c.Dismiss == sickness.Everybody)
+		if c.Dismiss != degraded.Nobody {
+			b.Server.Dismiss(c.Dismiss == degraded.Everybody)
 		}
 		switch {
 		case c.Sick == last.Sick:
@@ -110,10 +110,10 @@ type probes struct {
 
 type probe struct {
 	stop context.CancelFunc
-	last atomic.Pointer[sickness.Probe]
+	last atomic.Pointer[degraded.Probe]
 }
 
-func (ps probes) results() (brokers []sickness.Probe, storeFails bool) {
+func (ps probes) results() (brokers []degraded.Probe, storeFails bool) {
 	for id, p := range ps.running {
 		switch last := p.last.Load(); {
 		case last == nil:
@@ -153,21 +153,21 @@ func (ps probes) repeat(ctx context.Context, id int32, p *probe) {
 	}
 }
 
-func (ps probes) ask(ctx context.Context, id int32, other *peer.Peer) *sickness.Probe {
-	ctx, cancel := context.WithTimeout(ctx, sickness.ProbeTime)
+func (ps probes) ask(ctx context.Context, id int32, other *peer.Peer) *degraded.Probe {
+	ctx, cancel := context.WithTimeout(ctx, degraded.ProbeTime)
 	defer cancel()
 	if id == ps.m.id {
-		return &sickness.Probe{Answered: ps.m.Sync(ctx) == nil}
+		return &degraded.Probe{Answered: ps.m.Sync(ctx) == nil}
 	}
 	req := kmsg.NewPtrDescribeClusterRequest()
-	sickness.Ask(req)
+	degraded.Ask(req)
 	answer, err := other.Do(ctx, req, 0)
 	if err != nil {
-		return &sickness.Probe{Broker: id, Refused: errors.Is(err, syscall.ECONNREFUSED)}
+		return &degraded.Probe{Broker: id, Refused: errors.Is(err, syscall.ECONNREFUSED)}
 	}
 	defer answer.Release()
 	resp := answer.Body.(*kmsg.DescribeClusterResponse)
-	view, _ := sickness.Told(resp)
+	view, _ := degraded.Told(resp)
 	listed := slices.ContainsFunc(resp.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.NodeID == ps.m.id })
-	return &sickness.Probe{Broker: id, Answered: true, Revision: view.Revision, Replaced: !listed || view.Sick[ps.m.id].Stalls()}
+	return &degraded.Probe{Broker: id, Answered: true, Revision: view.Revision, Replaced: !listed || view.Sick[ps.m.id].Stalls()}
 }

@@ -15,7 +15,7 @@ import (
 
 	"blumfeld/broker/peer"
 	"blumfeld/broker/search"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 	"blumfeld/schema/registry"
 	"blumfeld/security/acl"
 )
@@ -55,7 +55,7 @@ type Options struct {
 	// broker waits for the end of the function.
 	Go func(ctx context.Context, f func(context.Context))
 	// Facts returns what this broker knows about the health of the cluster, with the topics that a visitor sees. It can be nil.
-	Facts func(sees func(topic string) bool) verdict.Facts
+	Facts func(sees func(topic string) bool) status.Facts
 	// ActiveController returns a node id, or -1 if this broker knows none. It can be nil.
 	ActiveController func() int32
 	// Faults returns the warning that the broker fails on purpose, or "". It can be nil.

@@ -6,7 +6,7 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/internal/grouphistory"
-	"blumfeld/internal/verdict/survey"
+	"blumfeld/internal/status/survey"
 	"blumfeld/security/acl"
 )
 

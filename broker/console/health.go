@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"blumfeld/admin"
-	"blumfeld/internal/verdict"
-	"blumfeld/internal/verdict/survey"
+	"blumfeld/internal/status"
+	"blumfeld/internal/status/survey"
 	"blumfeld/security/acl"
 )
 
@@ -15,14 +15,14 @@ import (
 func (c *console) stale() bool { return c.ActiveController != nil && c.ActiveController() < 0 }
 
 // problems returns the verdict of `cluster status`, as far as the visitor may see it. It leaves out transactions, whose check opens all idle logs.
-func (v *visit) problems(ctx context.Context, l *admin.Layout) verdict.Findings {
-	f := verdict.Facts{Health: new(admin.Health)}
+func (v *visit) problems(ctx context.Context, l *admin.Layout) status.Findings {
+	f := status.Facts{Health: new(admin.Health)}
 	if v.console.Facts != nil {
 		f = v.console.Facts(func(topic string) bool { return v.May(acl.Describe, acl.Topic(topic)) })
 	}
 	f.Layout = l
 	if !v.seesSizes() {
-		found := verdict.Judge(f, v.now).Problems
+		found := status.Judge(f, v.now).Problems
 		for i := range found {
 			found[i].Remedy = "" // it would rest on too few facts
 		}
@@ -42,7 +42,7 @@ func (v *visit) problems(ctx context.Context, l *admin.Layout) verdict.Findings 
 		}
 		f = survey.Complete(ctx, v.admin, f.Health, dial)
 	}
-	return verdict.Judge(f, v.now).Problems
+	return status.Judge(f, v.now).Problems
 }
 
 // counted reports whether the number of records of a topic is known.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 // overviewRows is how many topics and groups the overview lists.
@@ -22,7 +22,7 @@ type overviewPage struct {
 	Partitions int
 	Lag        int64 // of all groups; -1: unknown
 	Size, Free int64 // in bytes: the logs of all brokers; the free space of the log directory that has the least
-	Problems   verdict.Findings
+	Problems   status.Findings
 	Doctor     doctorCard
 	Mirrors    []mirror.Status
 	Host       string

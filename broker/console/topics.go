@@ -6,7 +6,7 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/internal/kafka/rpc"
-	"blumfeld/internal/verdict/survey"
+	"blumfeld/internal/status/survey"
 )
 
 // maxRows is how many topics or groups a page lists.

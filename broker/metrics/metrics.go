@@ -23,9 +23,9 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
 	"blumfeld/internal/mirror"
+	"blumfeld/internal/status"
 	"blumfeld/internal/tier/reader"
 	"blumfeld/internal/tier/uploader"
-	"blumfeld/internal/verdict"
 	"blumfeld/logstore"
 )
 
@@ -54,7 +54,7 @@ type Broker struct {
 	Others      *peer.Brokers
 	Keeper      *uploader.Keeper
 	Reader      *reader.Reader
-	Facts       func(sees func(topic string) bool) verdict.Facts // what the broker knows without a request
+	Facts       func(sees func(topic string) bool) status.Facts // what the broker knows without a request
 	Mirrors     func(sees func(topic string) bool) []mirror.Condition
 
 	HasTier       bool

@@ -4,11 +4,11 @@ import (
 	"time"
 
 	"blumfeld/admin"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 // judge returns the verdict on what a scrape knows anyway. Each broker adds its own disks, and the active controller the voters.
-func (s *snapshot) judge() verdict.Verdict {
+func (s *snapshot) judge() status.Verdict {
 	f := s.Facts(func(string) bool { return true })
 	for i, known := range f.Quorum.Voters {
 		for _, v := range s.quorum.Voters {
@@ -24,7 +24,7 @@ func (s *snapshot) judge() verdict.Verdict {
 		}
 		f.Dirs = append(f.Dirs, dir)
 	}
-	return verdict.Judge(f, time.Time{}) // only transactions need the time
+	return status.Judge(f, time.Time{}) // only transactions need the time
 }
 
 func problems(s *snapshot, out series) {

@@ -3,12 +3,12 @@ package registry
 import (
 	"blumfeld/broker/config"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 // AddFindings adds to a verdict why the registry takes no schemas. That is no problem of the cluster: the topic can be a mirror, or belong to
 // another registry.
-func (s *Service) AddFindings(v *verdict.Verdict, _ func(topic string) bool) {
+func (s *Service) AddFindings(v *status.Verdict, _ func(topic string) bool) {
 	image := s.o.Controller.Image()
 	refusal := notWritable(s.o.Values, image)
 	if refusal == "" || !config.SchemaRegistryEnable.Of(s.o.Values) {
@@ -18,13 +18,13 @@ func (s *Service) AddFindings(v *verdict.Verdict, _ func(topic string) bool) {
 	subjects, off := []string{metadata.SchemasTopic}, " If you use another registry, set "+config.SchemaRegistryEnable.Name()+"=false."
 	switch t, ok := image.Topic(metadata.SchemasTopic); {
 	case !ok || image.Format() < metadata.Format4:
-		v.Notes.Add(kind, text, subjects, refusal, verdict.Wait())
+		v.Notes.Add(kind, text, subjects, refusal, status.Wait())
 	case len(t.Partitions) > 1:
 		v.Notes.Add(kind, text, subjects, refusal+off)
 	case t.Mirrored() || config.TopicSchemaRegistryOwner.Of(s.o.Values, t.Configs) != "": // a mirror is meant to be read-only
 		v.Notes.Add(kind, text, subjects, refusal)
 	default:
 		v.Notes.Add(kind, text, subjects, "The topic is not marked as its own."+off+" Otherwise make sure that nothing else writes to it.",
-			verdict.Run("schema", "adopt", "--yes"))
+			status.Run("schema", "adopt", "--yes"))
 	}
 }

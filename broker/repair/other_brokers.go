@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"blumfeld/broker/internal/hint"
+	"blumfeld/broker/internal/rollback"
 	"blumfeld/broker/settings"
 )
 
@@ -37,7 +37,7 @@ func (n *stopped) await(ctx context.Context, others []int32, out io.Writer) erro
 	if n.Values.HasRole("broker") { // otherwise the others could elect before this one has registered
 		all = append([]int32{settings.NodeID(n.Values)}, others...)
 	}
-	if err := hint.Await(ctx, n.controller, n.store, all, n.Now()); err != nil {
+	if err := rollback.Await(ctx, n.controller, n.store, all, n.Now()); err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "the brokers %v can have newer records, so no partition has a leader until they are back; "+

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"blumfeld/broker/config"
-	"blumfeld/broker/internal/hint"
+	"blumfeld/broker/internal/rollback"
 	"blumfeld/broker/logdirs"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
@@ -94,10 +94,10 @@ func skipLostChanges(ctx context.Context, s store.Store, me config.Voter, now ti
 			return 0, err
 		}
 	}
-	if err := hint.SkipProducers(ctx, s, image, now); err != nil {
+	if err := rollback.SkipProducers(ctx, s, image, now); err != nil {
 		return 0, err
 	}
-	if err := hint.PauseMirrors(ctx, image, s, out); err != nil {
+	if err := rollback.PauseMirrors(ctx, image, s, out); err != nil {
 		return 0, err
 	}
 	only := metadata.Voter{NodeID: me.NodeID, Host: me.Host, Port: me.Port}

@@ -12,7 +12,7 @@ import (
 
 	"blumfeld/broker/api"
 	"blumfeld/broker/config"
-	"blumfeld/broker/internal/hint"
+	"blumfeld/broker/internal/rollback"
 	"blumfeld/broker/settings"
 	"blumfeld/controller"
 	"blumfeld/controller/group"
@@ -119,10 +119,10 @@ func (o Options) rebuild(ctx context.Context, file *metadata.Image, out io.Write
 	if err := txn.RaiseEpochs(ctx, n.store, f.producerEpoch); err != nil {
 		return err
 	}
-	if err := hint.ResetMarks(ctx, n.store, settings.NodeID(n.Values)); err != nil {
+	if err := rollback.ResetMarks(ctx, n.store, settings.NodeID(n.Values)); err != nil {
 		return err
 	}
-	if err := hint.PauseMirrors(ctx, n.controller.Image(), n.store, out); err != nil {
+	if err := rollback.PauseMirrors(ctx, n.controller.Image(), n.store, out); err != nil {
 		return err
 	}
 	configuration := "the default configuration"

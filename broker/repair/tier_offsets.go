@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/broker/internal/hint"
+	"blumfeld/broker/internal/rollback"
 	"blumfeld/broker/replica"
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/state"
@@ -21,7 +21,7 @@ import (
 
 // bringOffsets adds the committed offsets and share states of the bucket to the logs of a broker that is alone.
 func (c *comeback) bringOffsets(ctx context.Context, f *findings, waits bool) error {
-	if err := hint.SkipProducers(ctx, c.store, c.controller.Image(), c.Now()); err != nil || !c.alone {
+	if err := rollback.SkipProducers(ctx, c.store, c.controller.Image(), c.Now()); err != nil || !c.alone {
 		return err
 	}
 	image, logs, ends := c.controller.Image(), make(logDirs), make(map[replica.Key]int64)

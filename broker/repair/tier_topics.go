@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/broker/config"
-	"blumfeld/broker/internal/hint"
+	"blumfeld/broker/internal/rollback"
 	"blumfeld/broker/settings"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
@@ -163,7 +163,7 @@ func (c *comeback) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
 		if p.History = e.History; i < len(epochs) {
 			p.LeaderEpoch = max(p.LeaderEpoch, epochs[i])
 		}
-		p.LeaderEpoch, p.PartitionEpoch = hint.SkipEpoch(max(p.LeaderEpoch, int32(at.Stamp.LeaderEpoch)), c.Now()), p.PartitionEpoch+1
+		p.LeaderEpoch, p.PartitionEpoch = rollback.SkipEpoch(max(p.LeaderEpoch, int32(at.Stamp.LeaderEpoch)), c.Now()), p.PartitionEpoch+1
 		ops = append(ops, store.Put(metadata.PartitionKey(t.ID, n), p.Encode()))
 	}
 	if gone > 0 {

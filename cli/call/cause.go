@@ -11,8 +11,8 @@ import (
 	"blumfeld/admin"
 	"blumfeld/internal/lib/background"
 	"blumfeld/internal/lib/backoff"
-	"blumfeld/internal/verdict"
-	"blumfeld/internal/verdict/survey"
+	"blumfeld/internal/status"
+	"blumfeld/internal/status/survey"
 )
 
 // causeTime is how long a failed command looks for the cause. It is enough for a cluster with a broker that hangs.
@@ -40,7 +40,7 @@ func (c *Call) addCause(ctx context.Context, e *Error) *Error {
 		return e
 	}
 	var causes []string
-	for _, p := range verdict.Judge(f, time.Now()).Problems {
+	for _, p := range status.Judge(f, time.Now()).Problems {
 		if p.Kind != "unchecked" { // the user may lack the rights
 			causes = append(causes, p.String())
 		}
@@ -53,10 +53,10 @@ func (c *Call) addCause(ctx context.Context, e *Error) *Error {
 	return e
 }
 
-func (c *Call) glance(ctx context.Context) (_ verdict.Facts, known bool) {
+func (c *Call) glance(ctx context.Context) (_ status.Facts, known bool) {
 	client, err := c.Client()
 	if err != nil {
-		return verdict.Facts{}, false
+		return status.Facts{}, false
 	}
 	a := admin.New(client)
 	f, err := c.Survey(ctx, a, a.QuickHealth)
@@ -64,14 +64,14 @@ func (c *Call) glance(ctx context.Context) (_ verdict.Facts, known bool) {
 }
 
 // Survey returns the facts for a verdict. If `read` gets no answer because the nodes wait for a majority in their start, that is the fact.
-func (c *Call) Survey(ctx context.Context, a *admin.Client, read func(context.Context) (*admin.Health, error)) (verdict.Facts, error) {
+func (c *Call) Survey(ctx context.Context, a *admin.Client, read func(context.Context) (*admin.Health, error)) (status.Facts, error) {
 	seeds, err := c.Seeds()
 	if err != nil {
-		return verdict.Facts{}, err
+		return status.Facts{}, err
 	}
 	reading, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var waiting *verdict.Facts
+	var waiting *status.Facts
 	stop := background.Go(func(ctx context.Context) {
 		if !backoff.Sleep(ctx, silence) {
 			return
@@ -96,5 +96,5 @@ func (c *Call) Survey(ctx context.Context, a *admin.Client, read func(context.Co
 	if waiting != nil {
 		return *waiting, nil
 	}
-	return verdict.Facts{}, err
+	return status.Facts{}, err
 }

@@ -10,21 +10,21 @@ import (
 	"blumfeld/admin"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 // shownBrokers keeps the status on one screen. Of a larger cluster, it shows only the brokers in trouble.
 const shownBrokers = 12
 
-type status struct {
-	Well        bool            `json:"well"`
-	ClusterID   string          `json:"cluster_id"`
-	Topics      int             `json:"topics"`     // -1: unknown
-	Partitions  int             `json:"partitions"` // -1: unknown
-	Brokers     []broker        `json:"brokers"`
-	Controllers []controller    `json:"controllers"`
-	Strays      []verdict.Stray `json:"strays"`
-	verdict.Verdict
+type statusOutput struct {
+	Well        bool           `json:"well"`
+	ClusterID   string         `json:"cluster_id"`
+	Topics      int            `json:"topics"`     // -1: unknown
+	Partitions  int            `json:"partitions"` // -1: unknown
+	Brokers     []broker       `json:"brokers"`
+	Controllers []controller   `json:"controllers"`
+	Strays      []status.Stray `json:"strays"`
+	status.Verdict
 }
 
 type broker struct {
@@ -58,9 +58,9 @@ func statusCommand(c *call.Call) *cobra.Command {
 	}
 }
 
-func newStatus(h verdict.Facts, now time.Time) status {
-	v := verdict.Judge(h, now)
-	s := status{
+func newStatus(h status.Facts, now time.Time) statusOutput {
+	v := status.Judge(h, now)
+	s := statusOutput{
 		Well: v.Well(), ClusterID: h.ClusterID, Topics: len(h.Topics), Brokers: []broker{}, Controllers: list(controllersOf(h.Quorum)),
 		Strays: list(h.Strays), Verdict: v,
 	}
@@ -91,13 +91,13 @@ func newStatus(h verdict.Facts, now time.Time) status {
 	return s
 }
 
-func printFindings(t *terminal.Terminal, title string, all verdict.Findings) {
+func printFindings(t *terminal.Terminal, title string, all status.Findings) {
 	for _, f := range all {
 		t.Printf("%-8s %s\n%-8s %s\n", title, f.String(), "", f.Remedy)
 	}
 }
 
-func (s status) print(t *terminal.Terminal) error {
+func (s statusOutput) print(t *terminal.Terminal) error {
 	if s.Topics < 0 {
 		t.Printf("Cluster unknown: no node that was asked has finished its start\n\n")
 		printFindings(t, "PROBLEM", s.Problems)

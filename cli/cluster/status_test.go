@@ -7,7 +7,7 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/cli/terminal"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 func TestStatusOfALargeClusterFitsOnOneScreen(t *testing.T) {
@@ -20,7 +20,7 @@ func TestStatusOfALargeClusterFitsOnOneScreen(t *testing.T) {
 		h.Topics[0].Partitions = append(h.Topics[0].Partitions, &admin.Partition{Topic: "orders", ID: n, Leader: -1, Replicas: []int32{50}})
 	}
 	var out strings.Builder
-	err := newStatus(verdict.Facts{Health: h}, time.Time{}).print(terminal.New(nil, &out, nil))
+	err := newStatus(status.Facts{Health: h}, time.Time{}).print(terminal.New(nil, &out, nil))
 	if text := out.String(); err != nil || strings.Count(text, "\n") > 24 || !strings.Contains(text, "broker 50") || !strings.Contains(text, "orders-5 and 9995 more") {
 		t.Errorf("%v:\n%s", err, text)
 	}

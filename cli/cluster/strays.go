@@ -13,8 +13,8 @@ import (
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
 	"blumfeld/internal/kafka/rpc"
-	"blumfeld/internal/verdict"
-	"blumfeld/internal/verdict/survey"
+	"blumfeld/internal/status"
+	"blumfeld/internal/status/survey"
 )
 
 const noStrays = "There are no stray folders."
@@ -63,11 +63,11 @@ func deleteStrays(ctx context.Context, c *call.Call, a *admin.Client, id int32, 
 		return gaps[0]
 	}
 	for _, folder := range folders {
-		if !slices.ContainsFunc(rows, func(s verdict.Stray) bool { return s.Folder == folder }) {
+		if !slices.ContainsFunc(rows, func(s status.Stray) bool { return s.Folder == folder }) {
 			return call.Errorf(call.NotFound, "broker %d has no stray folder %q", id, folder).Try("See blumfeld cluster strays.")
 		}
 	}
-	if rows = slices.DeleteFunc(rows, func(s verdict.Stray) bool { return len(folders) > 0 && !slices.Contains(folders, s.Folder) }); len(rows) == 0 {
+	if rows = slices.DeleteFunc(rows, func(s status.Stray) bool { return len(folders) > 0 && !slices.Contains(folders, s.Folder) }); len(rows) == 0 {
 		return printList(c, rows, noStrays, strayTable)
 	}
 	count := terminal.Count(len(rows), "stray folder")
@@ -84,7 +84,7 @@ func deleteStrays(ctx context.Context, c *call.Call, a *admin.Client, id int32, 
 		for _, s := range chunk {
 			names = append(names, s.Folder)
 		}
-		var deleted verdict.StrayList
+		var deleted status.StrayList
 		if _, err := rpc.New(rpc.DeleteStrays, 0, names, nil).Do(send, &deleted); err != nil {
 			return err
 		}
@@ -98,7 +98,7 @@ func deleteStrays(ctx context.Context, c *call.Call, a *admin.Client, id int32, 
 	})
 }
 
-func strayTable(t *terminal.Terminal, rows []verdict.Stray) error {
+func strayTable(t *terminal.Terminal, rows []status.Stray) error {
 	table := t.Table("broker", "directory", "folder", "size")
 	for _, s := range rows {
 		table.Row(s.Broker, s.Dir, s.Folder, size(s.Bytes))

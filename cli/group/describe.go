@@ -12,7 +12,7 @@ import (
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
 	"blumfeld/internal/grouphistory"
-	"blumfeld/internal/verdict/survey"
+	"blumfeld/internal/status/survey"
 )
 
 type description struct {

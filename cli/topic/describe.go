@@ -12,8 +12,8 @@ import (
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
 	"blumfeld/internal/kafka/rpc"
-	"blumfeld/internal/verdict"
-	"blumfeld/internal/verdict/survey"
+	"blumfeld/internal/status"
+	"blumfeld/internal/status/survey"
 )
 
 type description struct {
@@ -102,7 +102,7 @@ func stale(ctx context.Context, a *admin.Client) bool {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // Kafka holds the request while there is no active controller
 	defer cancel()
 	q, err := a.Quorum(ctx)
-	return err == nil && verdict.Facts{Health: &admin.Health{Quorum: q}}.Stale()
+	return err == nil && status.Facts{Health: &admin.Health{Quorum: q}}.Stale()
 }
 
 // describe leaves a sum unknown if one of its parts is.

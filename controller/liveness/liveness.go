@@ -23,7 +23,7 @@
 //
 // # Sick brokers
 //
-// Package sickness judges the reports in the heartbeats. A broker that lives but cannot do its work gets a mark, and is not fenced.
+// Package degraded judges the reports in the heartbeats. A broker that lives but cannot do its work gets a mark, and is not fenced.
 //
 // A broker that was declared dead can still be alive, and can still try to write. Then epochs and compare-and-swap protect the
 // data.
@@ -35,7 +35,7 @@ import (
 	"time"
 
 	"blumfeld/internal/kafka/wire"
-	"blumfeld/internal/sickness"
+	"blumfeld/internal/status/degraded"
 )
 
 // Errors of Heartbeat.
@@ -49,7 +49,7 @@ type Registration struct {
 	ID              int32
 	Epoch           int64
 	Fenced, Leaving bool
-	Sick            sickness.Kind
+	Sick            degraded.Kind
 }
 
 // Heartbeat is a message of a broker to the active controller.
@@ -61,7 +61,7 @@ type Heartbeat struct {
 	Leave    bool  // the broker wants to stop: a controlled shutdown
 	Full     bool  // the broker is ready, but its disk is full: it can serve reads, and no writes
 
-	Report *sickness.Report // nil from an older version
+	Report *degraded.Report // nil from an older version
 }
 
 // FullTag is the tagged field of a BrokerHeartbeat request that stands for Heartbeat.Full. Kafka has no such field, and a
@@ -117,7 +117,7 @@ type broker struct {
 	refused bool      // the machine refused a connection after the last heartbeat
 	dial    bool      // the controller must dial the broker
 	moved   int64     // during a controlled shutdown: the revision from which on the broker leads no partition; 0: not yet
-	health  sickness.Case
+	health  degraded.Case
 }
 
 // New returns a Tracker for a new term of the controller.
@@ -137,17 +137,17 @@ func (t *Tracker) Update(now time.Time, registrations []Registration) {
 		next[i] = b
 	}
 	t.brokers = next
-	cases := make([]*sickness.Case, len(next))
+	cases := make([]*degraded.Case, len(next))
 	for i, b := range next {
 		c := &b.health
 		c.ID, c.Up, c.Marked, c.Report = b.ID, !b.Fenced && !b.Leaving && !b.dead(now, t.timeout), b.Sick, b.last.Report
 		cases[i] = c
 	}
-	t.survey = sickness.Judge(now, cases)
+	t.survey = degraded.Judge(now, cases)
 }
 
 // Sick returns the mark that a broker must have.
-func (t *Tracker) Sick(id int32) sickness.Kind {
+func (t *Tracker) Sick(id int32) degraded.Kind {
 	if b := t.broker(id); b != nil {
 		return b.health.Want
 	}

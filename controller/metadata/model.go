@@ -4,7 +4,7 @@ import (
 	"encoding/base64"
 	"slices"
 
-	"blumfeld/internal/sickness"
+	"blumfeld/internal/status/degraded"
 )
 
 // NoLeader is the Leader of a partition without a leader.
@@ -164,7 +164,7 @@ type Broker struct {
 	Dirs, CordonedDirs []string
 	// Sick says why an active broker cannot do its work. Older versions skip it. For them a broker that stalls is stored as Leaving, so that
 	// they do not add it to an ISR.
-	Sick sickness.Kind
+	Sick degraded.Kind
 
 	ModRevision int64
 }

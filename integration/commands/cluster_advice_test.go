@@ -11,18 +11,18 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 // follow runs the first command that the status advises, until none of these findings is left.
 func (c *target) follow(kinds ...string) {
 	c.t.Helper()
 	wait.For(c.t, func() error {
-		var v verdict.Verdict
+		var v status.Verdict
 		if err := json.Unmarshal([]byte(c.cluster("status --json").out), &v); err != nil {
 			return err
 		}
-		left := slices.DeleteFunc(append(v.Problems, v.Notes...), func(f verdict.Finding) bool { return !slices.Contains(kinds, f.Kind) })
+		left := slices.DeleteFunc(append(v.Problems, v.Notes...), func(f status.Finding) bool { return !slices.Contains(kinds, f.Kind) })
 		for _, f := range left {
 			for _, step := range f.Commands {
 				if step.Action == "run" {

@@ -7,7 +7,7 @@ import (
 
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/sickness"
+	"blumfeld/internal/status/degraded"
 )
 
 // Fault is a kind of event that disturbs the cluster.
@@ -150,7 +150,7 @@ func (c *cluster) cause(kind Fault, n *node) {
 		c.after(duration, c.reconnect)
 	case Sick:
 		c.note("broker %d is sick for %v", n.id, 2*duration)
-		p.symptom = sickness.DiskHangs
+		p.symptom = degraded.DiskHangs
 		p.after(min(2*duration, c.faultsUntil-c.now), func() { p.symptom = "" })
 	case FullDisk:
 		c.note("broker %d: the disk is full for %v", n.id, duration)

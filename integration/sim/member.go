@@ -11,7 +11,7 @@ import (
 	"blumfeld/broker/inventory"
 	"blumfeld/controller/liveness"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/sickness"
+	"blumfeld/internal/status/degraded"
 	"blumfeld/logstore"
 )
 
@@ -55,7 +55,7 @@ func (p *process) registered(epoch int64) {
 	p.heart = member.NewHeartbeats(member.HeartbeatOptions{
 		NodeID: p.node.id, Epoch: epoch, Interval: p.c.heartbeats, Applied: p.set.Image, Logger: p.deps.Logger,
 		FullDir: func() string { return "" }, // the checks expect that a broker with a full disk stays unfenced
-		Report:  func() *sickness.Report { return &sickness.Report{Own: p.symptom} },
+		Report:  func() *degraded.Report { return &degraded.Report{Own: p.symptom} },
 	})
 	p.start(0, func(ctx context.Context) { p.heart.Run(ctx, heartbeatLink{p}) })
 }

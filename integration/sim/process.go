@@ -16,7 +16,7 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/bucket/buckettest"
-	"blumfeld/internal/sickness"
+	"blumfeld/internal/status/degraded"
 	"blumfeld/internal/tier/identity"
 	"blumfeld/logstore"
 	"blumfeld/logstore/vfs"
@@ -52,7 +52,7 @@ type process struct {
 	c       *cluster
 	node    *node
 	hung    time.Duration // it does nothing before this time
-	symptom sickness.Kind // for its heartbeats
+	symptom degraded.Kind // for its heartbeats
 
 	dir        *logstore.Dir
 	inventory  *inventory.Inventory

@@ -1,5 +1,5 @@
 // Package doctor owns the judgement of what applications do wrong, and the remedies. It must not know connections, clocks, terminals or the
-// inside of a broker. Whether the cluster itself is well is the business of package verdict.
+// inside of a broker. Whether the cluster itself is well is the business of package status.
 //
 // A problem does harm now. What a correct application can also do is at most advice.
 package doctor
@@ -12,16 +12,16 @@ import (
 	"time"
 
 	"blumfeld/admin"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 // Diagnosis is the result.
 type Diagnosis struct {
-	Well      bool             `json:"well"`
-	Problems  []Finding        `json:"problems"`
-	Advice    []Finding        `json:"advice"`
-	Cluster   verdict.Findings `json:"cluster"`
-	Unchecked []string         `json:"unchecked"`
+	Well      bool            `json:"well"`
+	Problems  []Finding       `json:"problems"`
+	Advice    []Finding       `json:"advice"`
+	Cluster   status.Findings `json:"cluster"`
+	Unchecked []string        `json:"unchecked"`
 }
 
 // Finding is one thing that an application does. Its texts contain those of clients.
@@ -63,9 +63,9 @@ type subject struct {
 }
 
 // Judge returns the diagnosis. `cluster` has the problems of the verdict on health.
-func Judge(f Facts, cluster verdict.Findings) Diagnosis {
+func Judge(f Facts, cluster status.Findings) Diagnosis {
 	j := &judge{
-		Facts: f, Diagnosis: Diagnosis{Problems: []Finding{}, Advice: []Finding{}, Cluster: verdict.Findings{}, Unchecked: append([]string{}, f.Unchecked...)},
+		Facts: f, Diagnosis: Diagnosis{Problems: []Finding{}, Advice: []Finding{}, Cluster: status.Findings{}, Unchecked: append([]string{}, f.Unchecked...)},
 		signs: map[Act][]Sign{}, named: map[subject][]Sign{}, topics: map[string]*admin.Topic{}, logs: map[admin.Place]Log{},
 		similar: map[string]string{}, told: map[Finding]bool{},
 	}

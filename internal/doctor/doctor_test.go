@@ -11,7 +11,7 @@ import (
 
 	"blumfeld/admin"
 	gh "blumfeld/internal/grouphistory"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 // The times in these tests are seconds before the report.
@@ -200,10 +200,10 @@ func TestJudge(t *testing.T) {
 }
 
 func TestVerdictCounts(t *testing.T) {
-	if d := Judge(Facts{}, verdict.Findings{{Kind: "no_leader"}}); d.Well {
+	if d := Judge(Facts{}, status.Findings{{Kind: "no_leader"}}); d.Well {
 		t.Error("well without a leader")
 	}
-	if d := Judge(Facts{}, verdict.Findings{{Kind: "unchecked"}}); !d.Well || len(d.Unchecked) != 1 {
+	if d := Judge(Facts{}, status.Findings{{Kind: "unchecked"}}); !d.Well || len(d.Unchecked) != 1 {
 		t.Errorf("a gap gives %+v", d)
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/internal/grouphistory"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 // longestBatch is how long clients allow for the records of one poll, by default.
@@ -230,7 +230,7 @@ func (j *judge) overtakenGroup(g group) {
 		}
 		j.add(i >= 0 && j.seesAllReaders(), c, Finding{
 			Kind: "overtaken_offsets", Group: g.ID, Topic: topic, Text: fmt.Sprintf("records of the topic %q were deleted before the group %q committed them", topic, g.ID),
-			Evidence: fmt.Sprintf("It still needs the offsets %s.", verdict.Some(gaps)),
+			Evidence: fmt.Sprintf("It still needs the offsets %s.", status.Some(gaps)),
 			Remedy: fmt.Sprintf("%s To go on with what is left, stop the group and run: blumfeld group reset %s --topic %s --to earliest",
 				keepLonger, operand(g.ID, "GROUP"), operand(topic, "TOPIC")),
 		})

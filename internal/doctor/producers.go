@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 // calm returns from when on a series of n events seems to be over.
@@ -73,7 +73,7 @@ func (j *judge) duels() {
 		slices.Sort(rivals)
 		j.blame(true, s.Client, fenced[0].Last, Finding{
 			Kind: "fencing_producers", TransactionalID: s.Name, Text: fmt.Sprintf("producers with the transactional id %q fence each other", s.Name),
-			Evidence: fmt.Sprintf("The id was taken from a connected producer %d times in %s, by %s.", times, span(last-first), verdict.Some(rivals)),
+			Evidence: fmt.Sprintf("The id was taken from a connected producer %d times in %s, by %s.", times, span(last-first), status.Some(rivals)),
 			Remedy:   fmt.Sprintf("Give each running instance its own %s.", libraryOf(s.Client).txnID),
 		})
 	}
@@ -110,7 +110,7 @@ func (j *judge) transactions() {
 		}
 		j.blame(silent && waits != "", c, -age, Finding{
 			Kind: "blocking_transaction", TransactionalID: t.ID, Topic: topic, Text: fmt.Sprintf("the open transaction %q blocks read_committed consumers", t.ID),
-			Evidence: fmt.Sprintf("%s began it %s ago, so they stop at %s.%s", who, span(age), verdict.Some(places), waits),
+			Evidence: fmt.Sprintf("%s began it %s ago, so they stop at %s.%s", who, span(age), status.Some(places), waits),
 			Remedy: fmt.Sprintf("Commit or abort on every path, or lower %s from %s. To end it now, run: blumfeld cluster transactions abort %s",
 				libraryOf(c).txnTimeout, span(t.Timeout), operand(t.ID, "ID")),
 		})

@@ -12,7 +12,7 @@ import (
 
 	"blumfeld/controller/liveness"
 	"blumfeld/controller/metadata"
-	"blumfeld/internal/sickness"
+	"blumfeld/internal/status/degraded"
 )
 
 // ErrNoController means that the metadata store has no leader at the moment, or that this broker does not know the leader's address.
@@ -39,7 +39,7 @@ type HeartbeatOptions struct {
 	FullDir  func() string          // the path of a directory whose disk is full, or ""
 	Logger   *slog.Logger
 
-	Report func() *sickness.Report // can be nil
+	Report func() *degraded.Report // can be nil
 }
 
 // Heartbeats tells the active controller that a broker is alive. The first heartbeats ask the controller to keep the broker fenced.

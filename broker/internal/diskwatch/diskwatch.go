@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"blumfeld/internal/sickness"
+	"blumfeld/internal/status/degraded"
 	"blumfeld/logstore/vfs"
 )
 
@@ -45,7 +45,7 @@ func (d *Disk) Look(passed time.Duration) (hangs, busy bool) {
 	if d.wasSyncing = syncing; d.wrote.Swap(false) || d.syncingLarge.Load() > 0 {
 		d.noProgress = 0
 	}
-	return max(d.oldest, d.noProgress) >= sickness.Patience || d.noSync >= syncPatience, syncing || d.running[0].Load()+d.running[1].Load() > 0
+	return max(d.oldest, d.noProgress) >= degraded.Patience || d.noSync >= syncPatience, syncing || d.running[0].Load()+d.running[1].Load() > 0
 }
 
 // begin counts a call. At its end the caller subtracts 1 from the result.

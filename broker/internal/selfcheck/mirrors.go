@@ -10,7 +10,7 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 	"blumfeld/security/acl"
 )
 
@@ -89,7 +89,7 @@ func addStates(c *mirror.Condition, t *metadata.Topic) (copying bool) {
 }
 
 // AddFindings is an element of Broker.Checks.
-func (m Mirrors) AddFindings(v *verdict.Verdict, sees Sees) {
+func (m Mirrors) AddFindings(v *status.Verdict, sees Sees) {
 	for _, c := range m.Conditions(sees) {
 		checkStops(v, c)
 		checkCopies(v, c)
@@ -99,7 +99,7 @@ func (m Mirrors) AddFindings(v *verdict.Verdict, sees Sees) {
 }
 
 // checkPolls judges all but the records: new topics, groups, ACLs, schemas, and the source after the promotion.
-func (m Mirrors) checkPolls(v *verdict.Verdict, c mirror.Condition, sees Sees) {
+func (m Mirrors) checkPolls(v *status.Verdict, c mirror.Condition, sees Sees) {
 	name := c.Name
 	notes, since := m.Polled(name)
 	var grown []string
@@ -114,12 +114,12 @@ func (m Mirrors) checkPolls(v *verdict.Verdict, c mirror.Condition, sees Sees) {
 		case lasts:
 			lasts = false // the status has the others
 			v.Problems.Add("mirror_failing", "cannot follow its source in everything", []string{"mirror " + name},
-				fmt.Sprintf("The error is: %s. See blumfeld mirror status %s.", strings.TrimPrefix(n.Topic+": "+n.Text, ": "), name), verdict.Wait())
+				fmt.Sprintf("The error is: %s. See blumfeld mirror status %s.", strings.TrimPrefix(n.Topic+": "+n.Text, ": "), name), status.Wait())
 		}
 	}
-	var end []verdict.Command
+	var end []status.Command
 	if c.Closed {
-		end = append(end, verdict.Run("mirror", "delete", name, "--yes"))
+		end = append(end, status.Run("mirror", "delete", name, "--yes"))
 	}
 	v.Problems.Add("mirror_source_grew", "the source of the mirror "+name+" has grown after the promotion", grown,
 		"Move the clients that still write there, and save their records: nobody copies them. blumfeld mirror status "+name+" --partitions has the offsets. "+
@@ -128,7 +128,7 @@ func (m Mirrors) checkPolls(v *verdict.Verdict, c mirror.Condition, sees Sees) {
 
 func placeOf(p mirror.Progress) string { return fmt.Sprint(p.Topic, "-", p.Partition) }
 
-func checkStops(v *verdict.Verdict, c mirror.Condition) {
+func checkStops(v *status.Verdict, c mirror.Condition) {
 	var places, topics []string
 	advice := ""
 	for i, p := range c.Stopped {
@@ -138,7 +138,7 @@ func checkStops(v *verdict.Verdict, c mirror.Condition) {
 	}
 	v.Problems.Add("mirror_stopped", "no longer copied by the mirror "+c.Name, places,
 		advice+" A resync copies anew, and keeps the old log as a stray. A forced promotion makes the topic writable as it is.",
-		verdict.Resync(c.Name), verdict.Promote(c.Name, slices.Compact(topics), true))
+		status.Resync(c.Name), status.Promote(c.Name, slices.Compact(topics), true))
 }
 
 // troubles returns the partitions that have waited too long, and the first of their errors as a sentence.
@@ -153,24 +153,24 @@ func troubles(all []mirror.Progress, since func(mirror.Progress) time.Time) (pla
 	return places, cause
 }
 
-func checkCopies(v *verdict.Verdict, c mirror.Condition) {
+func checkCopies(v *status.Verdict, c mirror.Condition) {
 	if c.Restored {
 		v.Problems.Add("mirror_restored", "paused with read-only topics, because the metadata went back", []string{"mirror " + c.Name}, mirror.RestoredRemedy(c.Name))
 		return
 	}
 	if c.Paused && len(c.Copying) > 0 {
-		v.Notes.Add("mirror_paused", "paused", []string{"mirror " + c.Name}, "The source can delete what the copy lacks.", verdict.Run("mirror", "resume", c.Name))
+		v.Notes.Add("mirror_paused", "paused", []string{"mirror " + c.Name}, "The source can delete what the copy lacks.", status.Run("mirror", "resume", c.Name))
 		return
 	}
 	places, cause := troubles(c.Copying, func(p mirror.Progress) time.Time { return p.TroubleSince })
 	v.Problems.Add("mirror_failing", "the mirror "+c.Name+" cannot copy", places, cause+"Repair the cause; blumfeld mirror alter changes the address and the "+
-		"credentials. If the source is gone for good, see blumfeld mirror promote --force.", verdict.Wait())
+		"credentials. If the source is gone for good, see blumfeld mirror promote --force.", status.Wait())
 }
 
-func checkPromotion(v *verdict.Verdict, c mirror.Condition) {
+func checkPromotion(v *status.Verdict, c mirror.Condition) {
 	places, cause := troubles(c.Sealing, func(p mirror.Progress) time.Time { return p.Began })
 	v.Problems.Add("mirror_promotion_stuck", "the promotion of the mirror "+c.Name+" does not end", places,
-		cause+"It goes on by itself when these partitions have enough replicas in sync, and room on their disks.", verdict.Wait())
+		cause+"It goes on by itself when these partitions have enough replicas in sync, and room on their disks.", status.Wait())
 	v.Problems.Add("mirror_promotion_stuck", "only some partitions are promoted", c.Split, "Repeat the promotion, with --force if the source is gone.",
-		verdict.Promote(c.Name, c.Split, false))
+		status.Promote(c.Name, c.Split, false))
 }

@@ -17,7 +17,7 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/kafka/rpc"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 	"blumfeld/security/acl"
 )
 
@@ -28,12 +28,12 @@ type Sees = func(topic string) bool
 type Broker struct {
 	Controller *controller.Controller
 	Set        *replica.Set
-	Readiness  func() verdict.Readiness
+	Readiness  func() status.Readiness
 	Values     func(*metadata.Image) config.Values
 	// Unreached returns those of some brokers that do not answer this one. It can take a second.
 	Unreached func(context.Context, []int32) []int32
 	// Checks add the findings of further parts. They must not wait for a disk or the network.
-	Checks []func(*verdict.Verdict, Sees)
+	Checks []func(*status.Verdict, Sees)
 }
 
 // Serve is the handler of rpc.ReportHealth.
@@ -45,7 +45,7 @@ func (b *Broker) Serve(ctx context.Context, _ rpc.Call, rights rpc.Rights) (any,
 	return r, nil, nil
 }
 
-func (b *Broker) checkLinks(ctx context.Context, r *verdict.Report) {
+func (b *Broker) checkLinks(ctx context.Context, r *status.Report) {
 	var others []int32
 	for _, other := range b.Controller.Image().Brokers() {
 		if other.ID != r.Node && !other.Fenced && other.Sick == "" {
@@ -54,13 +54,13 @@ func (b *Broker) checkLinks(ctx context.Context, r *verdict.Report) {
 	}
 	for _, id := range b.Unreached(ctx, others) {
 		r.Problems.Add("link_broken", "requests get no answer", []string{fmt.Sprintf("from broker %d to broker %d", r.Node, id)},
-			"Repair the network between them. Until then transactions and schemas can wait.", verdict.Repair(r.Node), verdict.Repair(id))
+			"Repair the network between them. Until then transactions and schemas can wait.", status.Repair(r.Node), status.Repair(id))
 	}
 }
 
-func (b *Broker) report(sees Sees) verdict.Report {
+func (b *Broker) report(sees Sees) status.Report {
 	image := b.Controller.Image()
-	r := verdict.Report{Readiness: b.Readiness(), ClusterID: image.ClusterID(), Controller: b.Controller.Leader()}
+	r := status.Report{Readiness: b.Readiness(), ClusterID: image.ClusterID(), Controller: b.Controller.Leader()}
 	digest := fnv.New64a()
 	var failed []string
 	for t := range image.Topics() {
@@ -75,7 +75,7 @@ func (b *Broker) report(sees Sees) verdict.Report {
 					failed = append(failed, fmt.Sprintf("%s-%d", t.Name, i))
 				}
 			} else if p.Leader == metadata.NoLeader && slices.Contains(p.Replicas, r.Node) {
-				r.Leaderless = append(r.Leaderless, verdict.Leaderless{
+				r.Leaderless = append(r.Leaderless, status.Leaderless{
 					Place: admin.Place{Topic: t.Name, Partition: int32(i)},
 					Lost:  slices.Contains(p.Awaited, r.Node), Empty: slices.Contains(p.BeganEmpty, r.Node), Electing: electing(p, r.Node),
 				})
@@ -84,7 +84,7 @@ func (b *Broker) report(sees Sees) verdict.Report {
 	}
 	r.Digest = digest.Sum64()
 	r.Problems.Add("log_offline", fmt.Sprintf("broker %d leads, but cannot use the log", r.Node), failed,
-		"See the broker's log, repair the files, and restart the broker.", verdict.Repair(r.Node), verdict.Restart(r.Node))
+		"See the broker's log, repair the files, and restart the broker.", status.Repair(r.Node), status.Restart(r.Node))
 	for _, check := range b.Checks {
 		check(&r.Verdict, sees)
 	}
@@ -101,7 +101,7 @@ func electing(p metadata.PartitionState, id int32) bool {
 }
 
 // Facts describes the cluster as this broker's metadata has it. It has no directories or transactions, and no voter is missing.
-func (b *Broker) Facts(sees Sees) verdict.Facts {
+func (b *Broker) Facts(sees Sees) status.Facts {
 	image, r := b.Controller.Image(), b.report(sees)
 	h := &admin.Health{
 		Layout: &admin.Layout{ClusterID: r.ClusterID}, Quorum: &admin.Quorum{Leader: r.Controller}, Draining: image.Draining(), MinISR: make(map[string]int),
@@ -126,7 +126,7 @@ func (b *Broker) Facts(sees Sees) verdict.Facts {
 			addTopic(h, t)
 		}
 	}
-	f := verdict.Facts{Health: h, Reports: map[int32]verdict.Report{r.Node: r}, Unready: make(map[int32]verdict.Readiness)}
+	f := status.Facts{Health: h, Reports: map[int32]status.Report{r.Node: r}, Unready: make(map[int32]status.Readiness)}
 	if r.Reason != "" {
 		f.Unready[r.Node] = r.Readiness
 	}

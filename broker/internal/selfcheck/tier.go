@@ -13,12 +13,12 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/kafka/rpc"
+	"blumfeld/internal/status"
 	"blumfeld/internal/tier"
 	"blumfeld/internal/tier/identity"
 	"blumfeld/internal/tier/reader"
 	"blumfeld/internal/tier/snapshots"
 	"blumfeld/internal/tier/uploader"
-	"blumfeld/internal/verdict"
 	"blumfeld/security/acl"
 )
 
@@ -60,7 +60,7 @@ func (t Tier) Describe(_ context.Context, c rpc.Call, rights rpc.Rights) (any, [
 }
 
 // AddFindings is an element of Broker.Checks.
-func (t Tier) AddFindings(v *verdict.Verdict, sees Sees) {
+func (t Tier) AddFindings(v *status.Verdict, sees Sees) {
 	image := t.Image()
 	if !t.checkStore(v, image, sees) {
 		return
@@ -103,22 +103,22 @@ func (f *failures) add(subject string, err error, since time.Duration) {
 	}
 }
 
-func (f failures) report(v *verdict.Verdict, text, effect string) {
+func (f failures) report(v *status.Verdict, text, effect string) {
 	list := &v.Notes
 	if f.longest >= tierPatience {
 		list = &v.Problems
 	}
-	list.Add("tier_failing", text, f.subjects, fmt.Sprintf("The error is: %v. %s Repair the store, or correct --tier and its credentials.", f.err, effect), verdict.Wait())
+	list.Add("tier_failing", text, f.subjects, fmt.Sprintf("The error is: %v. %s Repair the store, or correct --tier and its credentials.", f.err, effect), status.Wait())
 }
 
-func (t Tier) checkUploads(v *verdict.Verdict, sees Sees) {
+func (t Tier) checkUploads(v *status.Verdict, sees Sees) {
 	all := slices.DeleteFunc(t.Keeper.Status(), func(s uploader.Status) bool { return !sees(s.Topic) })
 	slices.SortFunc(all, func(a, b uploader.Status) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	var failing, deleting, lost failures
 	var late, unknown []string
-	var trims []verdict.Command
+	var trims []status.Command
 	for _, s := range all {
 		switch {
 		case errors.Is(s.Err, tier.ErrReadOnly):
@@ -141,28 +141,28 @@ func (t Tier) checkUploads(v *verdict.Verdict, sees Sees) {
 	deleting.report(v, "deletions in the bucket fail", garbageStays)
 	v.Problems.Add("tier_damaged", "the list of objects is missing or damaged", lost.subjects, fmt.Sprintf("The error is: %v.", lost.err), trims...)
 	v.Problems.Add("tier_lagging", "uploads are late", late,
-		"The store is slow or hangs, or "+config.RemoteLogManagerCopyMaxBytesPerSecond.Name()+" is too low. Records stay on the disk meanwhile.", verdict.Wait())
+		"The store is slow or hangs, or "+config.RemoteLogManagerCopyMaxBytesPerSecond.Name()+" is too low. Records stay on the disk meanwhile.", status.Wait())
 	noteUnknown(v, unknown)
 }
 
 // giveUpManifest returns the trim of all uploads if the error is about their manifest. For a page it would delete too much.
-func (t Tier) giveUpManifest(s uploader.Status) []verdict.Command {
+func (t Tier) giveUpManifest(s uploader.Status) []status.Command {
 	image := t.Image()
 	if topic, ok := image.Topic(s.Topic); ok {
 		if at := image.Tier(topic.ID, s.Partition); at.HasRecords() && strings.Contains(s.Err.Error(), tier.Folder("").Key(at.Stamp, tier.KindManifest)) {
-			return []verdict.Command{verdict.Trim(s.Topic, s.Partition, at.End)}
+			return []status.Command{status.Trim(s.Topic, s.Partition, at.End)}
 		}
 	}
 	return nil
 }
 
-func (t Tier) checkReads(v *verdict.Verdict, sees Sees) {
+func (t Tier) checkReads(v *status.Verdict, sees Sees) {
 	all := slices.DeleteFunc(t.Reader.Status(), func(f reader.Failure) bool { return !sees(f.Topic) })
 	slices.SortFunc(all, func(a, b reader.Failure) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	var failing, lost failures
-	var trims []verdict.Command
+	var trims []status.Command
 	for _, f := range all {
 		subject := fmt.Sprintf("%s (before offset %d)", t.place(f.Topic, f.Partition), f.End)
 		if !f.Lost {
@@ -170,20 +170,20 @@ func (t Tier) checkReads(v *verdict.Verdict, sees Sees) {
 			continue
 		}
 		lost.add(subject, f.Err, 0)
-		trims = append(trims, verdict.Trim(f.Topic, f.Partition, f.End))
+		trims = append(trims, status.Trim(f.Topic, f.Partition, f.End))
 	}
 	failing.report(v, "reads of old records have failed", "Consumers try again.")
 	v.Problems.Add("tier_damaged", "an object is missing or damaged", lost.subjects,
 		fmt.Sprintf("The error is: %v. Check --tier, or put the object back. A trim gives up its records and all older ones.", lost.err), trims...)
 }
 
-func checkOwner(v *verdict.Verdict, takenOver bool) {
+func checkOwner(v *status.Verdict, takenOver bool) {
 	if takenOver && !v.Problems.Has("tier_taken_over") {
 		v.Problems.Add("tier_taken_over", "a recovered cluster has taken over the bucket of", []string{"this cluster"}, "Nothing is uploaded any more. "+
 			"Move the clients to that cluster. If it was a mistake, stop that cluster, then stop one of the controllers here and run with its flags: blumfeld recover --take-over.")
 	}
 }
 
-func noteUnknown(v *verdict.Verdict, keys []string) {
+func noteUnknown(v *status.Verdict, keys []string) {
 	v.Notes.Add("tier_unknown_objects", "unknown objects in the bucket", keys, "They are kept, because this cluster has no record of their deletion.")
 }

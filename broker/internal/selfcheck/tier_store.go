@@ -8,8 +8,8 @@ import (
 
 	"blumfeld/broker/config"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/status"
 	"blumfeld/internal/tier/identity"
-	"blumfeld/internal/verdict"
 )
 
 // tieredTopics reports whether a topic that the visitor sees has its tier switched on.
@@ -23,7 +23,7 @@ func (t Tier) tieredTopics(image *metadata.Image, sees Sees) bool {
 }
 
 // checkStore reports whether this broker has a store that can be the cluster's.
-func (t Tier) checkStore(v *verdict.Verdict, image *metadata.Image, sees Sees) bool {
+func (t Tier) checkStore(v *status.Verdict, image *metadata.Image, sees Sees) bool {
 	const effect = "It uploads nothing, gets no new tiered replica, and leads one only if no other broker can. Its partitions keep all records on the disks. "
 	switch lacks := image.LacksTier(t.Node); {
 	case config.Tier.Of(t.Values) == "":
@@ -33,20 +33,20 @@ func (t Tier) checkStore(v *verdict.Verdict, image *metadata.Image, sees Sees) b
 		} else if !lacks {
 			return false
 		}
-		list.Add("tier_missing", "the cluster has tiered storage, but there is no --tier on", t.me(), effect+"Restart it with the cluster's --tier.", verdict.Restart(t.Node))
+		list.Add("tier_missing", "the cluster has tiered storage, but there is no --tier on", t.me(), effect+"Restart it with the cluster's --tier.", status.Restart(t.Node))
 		return false
 	case lacks:
 		sharing := image.Brokers()[slices.IndexFunc(image.Brokers(), func(b metadata.Broker) bool { return image.SharesTier(b.ID) })]
 		v.Problems.Add("tier_differs", "the cluster's tiered storage is not read by", t.me(), fmt.Sprintf("The error is: %v. %s"+
 			"Give it the store of broker %d, and not a copy: a folder must be the same shared folder on all machines.",
-			cmp.Or(t.Prover.Err(), identity.ErrOtherStore), effect, sharing.ID), verdict.Restart(t.Node))
+			cmp.Or(t.Prover.Err(), identity.ErrOtherStore), effect, sharing.ID), status.Restart(t.Node))
 		return false
 	}
 	return true
 }
 
 // noteSetUp names what keeps a working store from being of use.
-func (t Tier) noteSetUp(v *verdict.Verdict, image *metadata.Image, sees Sees) {
+func (t Tier) noteSetUp(v *status.Verdict, image *metadata.Image, sees Sees) {
 	if t.Values.DirWithTier() != "" {
 		v.Notes.Add("tier_on_log_disk", "--tier is inside a log directory of", t.me(),
 			"It frees no space, and is lost with that disk. Move the folder to another disk while the broker is stopped, and correct --tier.")

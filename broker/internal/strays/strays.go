@@ -10,8 +10,8 @@ import (
 	"blumfeld/broker/peer"
 	"blumfeld/broker/replica"
 	"blumfeld/internal/kafka/rpc"
+	"blumfeld/internal/status"
 	"blumfeld/internal/tier/snapshots"
-	"blumfeld/internal/verdict"
 	"blumfeld/logstore"
 	"blumfeld/security/acl"
 )
@@ -51,13 +51,13 @@ func (k *Keeper) find() (all []stray, _ error) {
 
 // listed is a stray as users see it, on a disk or in the bucket.
 type listed struct {
-	verdict.Stray
+	status.Stray
 	delete func(context.Context) error
 }
 
 func (k *Keeper) describe(s stray) listed {
 	return listed{
-		verdict.Stray{Broker: k.NodeID, Dir: s.dir.Path(), Folder: s.Folder, Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes},
+		status.Stray{Broker: k.NodeID, Dir: s.dir.Path(), Folder: s.Folder, Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes},
 		func(context.Context) error { return s.dir.DeleteStray(s.Folder) },
 	}
 }
@@ -69,7 +69,7 @@ func (k *Keeper) describeAll() (all []listed, _ error) {
 	}
 	for _, s := range k.Steward().Strays() {
 		all = append(all, listed{ // the cluster id can begin with a dash, and then the folder would look like a flag
-			verdict.Stray{Broker: k.NodeID, Dir: "tier", Folder: "/" + string(s.Folder), Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes},
+			status.Stray{Broker: k.NodeID, Dir: "tier", Folder: "/" + string(s.Folder), Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes},
 			func(ctx context.Context) error { return k.Steward().DeleteStray(ctx, s) },
 		})
 	}
@@ -78,7 +78,7 @@ func (k *Keeper) describeAll() (all []listed, _ error) {
 
 func (k *Keeper) list(context.Context, rpc.Call, rpc.Rights) (any, []byte, error) {
 	all, err := k.describeAll()
-	var out verdict.StrayList
+	var out status.StrayList
 	for _, s := range all {
 		out.Strays = append(out.Strays, s.Stray)
 	}
@@ -104,7 +104,7 @@ func (k *Keeper) delete(ctx context.Context, c rpc.Call, rights rpc.Rights) (any
 	if err != nil {
 		return nil, nil, err
 	}
-	var out verdict.StrayList
+	var out status.StrayList
 	for _, s := range all {
 		if named[s.Folder] && k.remove(ctx, s, "a user has asked for it") {
 			out.Strays = append(out.Strays, s.Stray)

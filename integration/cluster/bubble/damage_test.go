@@ -24,8 +24,8 @@ import (
 	"blumfeld/broker"
 	"blumfeld/integration/cluster"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/verdict"
-	"blumfeld/internal/verdict/survey"
+	"blumfeld/internal/status"
+	"blumfeld/internal/status/survey"
 	"blumfeld/logstore/vfs"
 	"blumfeld/protocol/batch"
 )
@@ -135,13 +135,13 @@ func (c rotting) read(i, offset int) error {
 	return nil
 }
 
-func (c *nodes) problems() verdict.Findings {
+func (c *nodes) problems() status.Findings {
 	a := admin.New(c.Admin)
 	h, err := a.QuickHealth(c.T.Context())
 	if err != nil {
-		return verdict.Findings{{Text: err.Error()}}
+		return status.Findings{{Text: err.Error()}}
 	}
-	return verdict.Judge(survey.Complete(c.T.Context(), a, h, c.Dial), time.Now()).Problems
+	return status.Judge(survey.Complete(c.T.Context(), a, h, c.Dial), time.Now()).Problems
 }
 
 // awaitAdvice waits for a problem with some words in its text or remedy.

@@ -12,8 +12,8 @@ import (
 
 	"blumfeld/broker"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/verdict"
-	"blumfeld/internal/verdict/survey"
+	"blumfeld/internal/status"
+	"blumfeld/internal/status/survey"
 	"blumfeld/logstore/vfs"
 )
 
@@ -67,7 +67,7 @@ func TestRebuiltClusterShowsNewerKeys(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := withOnlyReplica(t)
 		since := func(i int) int64 {
-			var r verdict.Readiness
+			var r status.Readiness
 			_, page := c.readPage(i, "/readyz?json")
 			c.Check(json.Unmarshal([]byte(page), &r))
 			return r.KeysSince

@@ -19,7 +19,7 @@ import (
 	"blumfeld/integration/wait"
 	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 // outrun stops a partition: the source deletes a record before it is copied.
@@ -51,7 +51,7 @@ func (p *mirrorPair) wantEndHere(name string, partition int32, want int64) {
 func (p *mirrorPair) wantSetAside(want string) {
 	p.t.Helper()
 	for i := range p.dst.node {
-		var list verdict.StrayList
+		var list status.StrayList
 		var got []string
 		p.dst.Check((&mirrorPair{t: p.t, via: p.dst.Broker(i)}).call(rpc.ListStrays, nil, nil, &list))
 		for _, s := range list.Strays {

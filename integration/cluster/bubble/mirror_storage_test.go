@@ -14,7 +14,7 @@ import (
 
 	"blumfeld/integration/wait"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 // storedPair mirrors one topic of a single node to joined nodes with a bucket.
@@ -61,12 +61,12 @@ func (p *storedPair) awaitInSync() (leader int) {
 	return int(s.Leader) - 1
 }
 
-func (p *storedPair) strayObjects() (all []verdict.Stray) {
+func (p *storedPair) strayObjects() (all []status.Stray) {
 	p.t.Helper()
 	wait.Pass(5 * time.Second)
 	out, _ := p.to.try("cluster strays --json")
 	p.dst.Check(json.Unmarshal([]byte(out), &all))
-	return slices.DeleteFunc(all, func(s verdict.Stray) bool { return s.Dir != "tier" })
+	return slices.DeleteFunc(all, func(s status.Stray) bool { return s.Dir != "tier" })
 }
 
 func TestMirrorIntoTier(t *testing.T) {

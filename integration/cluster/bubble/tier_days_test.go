@@ -25,8 +25,8 @@ import (
 	"blumfeld/integration/rawclient"
 	"blumfeld/integration/wait"
 	"blumfeld/internal/bucket/buckettest"
+	"blumfeld/internal/status"
 	"blumfeld/internal/tier"
-	"blumfeld/internal/verdict"
 )
 
 // archive is a cluster with a tiered topic of one partition. The value of a record is its offset.
@@ -84,11 +84,11 @@ func (c *archive) alter(configs string) {
 }
 
 // awaitStatus waits until the status has exactly these kinds of problems, and some words.
-func (c *archive) awaitStatus(kinds string, words ...string) (v verdict.Verdict) {
+func (c *archive) awaitStatus(kinds string, words ...string) (v status.Verdict) {
 	c.T.Helper()
 	wait.For(c.T, func() error {
 		out, _ := c.try("cluster status --json")
-		v = verdict.Verdict{}
+		v = status.Verdict{}
 		err := json.NewDecoder(strings.NewReader(out)).Decode(&v)
 		var got []string
 		for _, p := range v.Problems {

@@ -12,8 +12,8 @@ import (
 	"blumfeld/broker/health"
 	"blumfeld/broker/peer"
 	"blumfeld/integration/wait"
-	"blumfeld/internal/verdict"
-	"blumfeld/internal/verdict/survey"
+	"blumfeld/internal/status"
+	"blumfeld/internal/status/survey"
 )
 
 func TestNodeThatStartsWithoutAMajoritySaysSo(t *testing.T) {
@@ -27,12 +27,12 @@ func TestNodeThatStartsWithoutAMajoritySaysSo(t *testing.T) {
 				c := form(t)
 				c.Killed(0, 1, 2)
 				c.launch(0)
-				var f verdict.Facts
+				var f status.Facts
 				wait.Until(t, "the node says that it waits", func() (ok bool) {
 					f, ok = survey.Waiting(t.Context(), c.Dial, c.Addrs())
 					return ok
 				})
-				if p := verdict.Judge(f, time.Now()).Problems[0]; p.Kind != "no_quorum" || !strings.Contains(p.Remedy, "recover-quorum 1") {
+				if p := status.Judge(f, time.Now()).Problems[0]; p.Kind != "no_quorum" || !strings.Contains(p.Remedy, "recover-quorum 1") {
 					t.Errorf("the first problem is %v: %s", p, p.Remedy)
 				}
 				for range 300 { // more than the node lets wait

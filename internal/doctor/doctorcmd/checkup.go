@@ -17,7 +17,7 @@ import (
 	"blumfeld/cli/terminal"
 	"blumfeld/internal/doctor"
 	"blumfeld/internal/doctor/examine"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 // Command returns the command.
@@ -73,7 +73,7 @@ func diagnose(ctx context.Context, c *call.Call, since time.Duration) (d doctor.
 	defer cancel()
 	f := examine.Cluster(limited, a, health.Layout, since)
 	f.Detours = detours
-	return doctor.Judge(f, verdict.Judge(health, time.Now()).Problems), len(f.Reports) > 0, ctx.Err()
+	return doctor.Judge(f, status.Judge(health, time.Now()).Problems), len(f.Reports) > 0, ctx.Err()
 }
 
 // wrongAddress returns the address that the broker at a seed advertises, if that does not lead to its cluster.

@@ -14,7 +14,7 @@ import (
 	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/lib/units"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 const (
@@ -125,7 +125,7 @@ func (o *creation) run(ctx context.Context, m *client) error {
 	case plan.Created, o.dryRun && (o.replace || len(plan.Replace) == 0):
 		return err
 	}
-	return call.Errorf(call.Failed, "nothing has changed, because these topics exist here: %s", verdict.Some(plan.Replace)).
+	return call.Errorf(call.Failed, "nothing has changed, because these topics exist here: %s", status.Some(plan.Replace)).
 		Try("Leave them out with --exclude, or copy them anew with --replace.")
 }
 

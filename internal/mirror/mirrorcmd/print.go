@@ -8,7 +8,7 @@ import (
 
 	"blumfeld/cli/terminal"
 	"blumfeld/internal/mirror"
-	"blumfeld/internal/verdict"
+	"blumfeld/internal/status"
 )
 
 const strayNote = "Records that only this cluster has are then only in stray folders: see blumfeld cluster strays.\n"
@@ -40,7 +40,7 @@ func printNotes(t *terminal.Terminal, title string, notes []mirror.Note) {
 		}
 	}
 	for _, n := range kinds {
-		t.Printf("%-8s %s\n", title, strings.TrimPrefix(verdict.Some(topics[n])+": "+n.Text, ": "))
+		t.Printf("%-8s %s\n", title, strings.TrimPrefix(status.Some(topics[n])+": "+n.Text, ": "))
 		if n.Remedy != "" {
 			t.Printf("%-8s %s\n", "", n.Remedy)
 		}
@@ -58,7 +58,7 @@ func printExtras(t *terminal.Terminal, name string, e mirror.Extras) {
 		}
 	}
 	if len(copied) > 0 {
-		t.Printf("Groups: %s\n", verdict.Some(copied))
+		t.Printf("Groups: %s\n", status.Some(copied))
 	}
 	if e.ACLs != nil {
 		countACLs(t, name, *e.ACLs)

@@ -1,0 +1,86 @@
+package logrepair
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/broker/internal/readable"
+	"blumfeld/internal/kafka/rpc"
+)
+
+// The ISR says only that a replica has once had the records. So a replica is asked to read them.
+
+type question struct {
+	Topic     [16]byte
+	Partition int32
+	From      int64
+}
+
+type answer struct {
+	Next, End int64 // the log is readable from the question's offset up to Next, and ends at End
+	Damaged   bool  // at any place
+	Resume    int64 // the offset after its first damage; 0: not known
+}
+
+// Serve is the handler of rpc.CheckLog.
+func (m *Mender) Serve(_ context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
+	var q question
+	if err := json.Unmarshal(c.Args, &q); err != nil {
+		return nil, nil, err
+	}
+	t, ok := m.Controller.Image().TopicByID(q.Topic)
+	if !ok {
+		return nil, nil, kerr.UnknownTopicID
+	}
+	p, err := m.Set.GetByID(t.ID, t.Name, q.Partition)
+	if err != nil {
+		return nil, nil, err
+	}
+	log := p.Log()
+	if err := log.Load(); err != nil && !unloadable(log) {
+		return nil, nil, err
+	}
+	if s := m.notice(log); s.stage != sound {
+		return answer{Damaged: true, Resume: s.resume}, nil, nil
+	}
+	a := answer{End: log.Offsets().LogEnd}
+	if a.Next, err = readable.Check(log, q.From, stepBytes); !errors.Is(err, kerr.CorruptMessage) {
+		return a, nil, err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if r := m.repairs[log]; r == nil || r.shown.stage == sound {
+		m.beginLocked(log, a.Next)
+	}
+	return answer{Damaged: true}, nil, nil
+}
+
+// ask lets another replica read its log from an offset on.
+func (r *repair) ask(ctx context.Context, broker int32, from int64) (a answer, err error) {
+	if r.peers[broker] == nil {
+		r.peers[broker] = r.Connect(broker)
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	_, err = rpc.New(rpc.CheckLog, 0, question{r.log.TopicID(), r.log.Partition(), from}, nil).Do(func(in kmsg.Request) (kmsg.Response, error) {
+		out, err := r.peers[broker].Do(ctx, in, in.GetVersion())
+		return out.Body, err
+	}, &a)
+	return a, err
+}
+
+// tooOld reports whether the error of `ask` comes from a version that cannot check its log.
+func tooOld(err error) bool {
+	return errors.Is(err, rpc.ErrNoCalls) || errors.Is(err, kerr.UnsupportedVersion)
+}
+
+func (m *Mender) disconnect() {
+	for _, p := range m.peers {
+		p.Close()
+	}
+	clear(m.peers)
+}

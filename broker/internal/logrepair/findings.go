@@ -1,0 +1,122 @@
+package logrepair
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/status"
+)
+
+// stage says what a repair does, or waits for.
+type stage int
+
+const (
+	sound        stage = iota // the log has no damage
+	working                   // the repair needs nothing but time
+	lost                      // the log cannot be loaded, and no other replica is known to be complete
+	noCopy                    // this replica leads, and all members of the ISR have bad batches
+	noSource                  // the leader is missing, silent or damaged
+	oldLeader                 // the leader cannot check its log
+	neededNow                 // for min.insync.replicas, until another replica is in sync
+	neededAlways              // for min.insync.replicas
+	noRoom
+	tooOften
+)
+
+// state is what others can see of a repair.
+type state struct {
+	stage        stage
+	from, resume int64 // see repair
+	trim         int64 // with noCopy: the lowest log start that rids a replica of its first damage
+}
+
+func (r *repair) name() string { return fmt.Sprintf("%s-%d", r.log.Topic(), r.log.Partition()) }
+
+func (r *repair) show(s state) {
+	if s.stage > working && s.stage != r.shown.stage {
+		advice, _ := r.remedy(s)
+		r.Logger.Warn("a damaged log cannot be repaired now; see `blumfeld cluster status`", "partition", r.name(), "remedy", advice)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.shown = s
+}
+
+// AddFindings names the damaged logs.
+func (m *Mender) AddFindings(v *status.Verdict, sees func(topic string) bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, r := range slices.SortedFunc(maps.Values(m.repairs), func(a, b *repair) int { return cmp.Compare(a.name(), b.name()) }) {
+		s := r.shown
+		if s.stage == sound || !sees(r.log.Topic()) {
+			continue
+		}
+		subject := fmt.Sprintf("%s on broker %d", r.name(), m.NodeID)
+		if s.resume > 0 {
+			subject += fmt.Sprintf(" (offsets %d to %d)", s.from, s.resume-1)
+		}
+		var one status.Findings
+		advice, commands := r.remedy(s)
+		one.Add("log_damaged", "damaged log", []string{subject}, advice, commands...)
+		if i := slices.IndexFunc(v.Problems, func(f status.Finding) bool { return f.Remedy == one[0].Remedy }); i >= 0 {
+			v.Problems[i].Subjects = append(v.Problems[i].Subjects, subject)
+		} else {
+			v.Problems = append(v.Problems, one...)
+		}
+	}
+}
+
+func (r *repair) remedy(s state) (advice string, _ []status.Command) {
+	image, topic, me := r.Controller.Image(), r.log.Topic(), r.NodeID
+	var replicas []int32
+	if t, ok := image.TopicByID(r.log.TopicID()); ok && int(r.log.Partition()) < len(t.Partitions) {
+		replicas = t.Partitions[r.log.Partition()].Replicas
+	}
+	run := func(args []string, operands ...string) status.Command {
+		if args = append(args, "--yes"); topic[0] == '-' {
+			args = append(args, "--")
+		}
+		return status.Run(append(args, operands...)...)
+	}
+	wait, disk := []status.Command{status.Wait()}, []status.Command{status.Repair(me)}
+	switch s.stage {
+	case lost:
+		return "It cannot be loaded, and no complete replica runs. Start the brokers that are down. If that does not help, restart this one, " +
+			"if possible with the files from a backup.", append(disk, status.Restart(me))
+	case noCopy:
+		advice = "No replica in sync is whole. Consumers can continue after the damage. " +
+			"If a backup has the segment with the same size, put it back while the broker is stopped."
+		if len(replicas) > 1 {
+			advice += " Another replica may still have these records, so first bring all in sync."
+		}
+		if !r.log.Config().Delete || metadata.IsInternalTopic(topic) {
+			return advice, disk
+		}
+		if r.log.Config().Tiered {
+			advice += " Uploads stop at the damage, and a trim also deletes the records in the bucket."
+		}
+		trim := status.Trim(topic, r.log.Partition(), s.trim)
+		trim.IfGone = slices.DeleteFunc(append(trim.IfGone, replicas...), image.Active)
+		return advice + " Retention or a trim deletes the damage, together with all records before it.", append(disk, trim)
+	case noSource:
+		return "It is copied again when the partition has a leader that answers and is not damaged too.", wait
+	case oldLeader:
+		return "Finish the update: the leader's version cannot check its log. Then this one is copied again.", wait
+	case neededNow:
+		return "It is copied again when another replica is in sync, because writes need it for min.insync.replicas.", wait
+	case neededAlways:
+		return "Writes with acks=all would fail while it is copied again. Add a replica, or lower min.insync.replicas for that time.",
+			[]status.Command{run([]string{"topic", "alter"}, topic, fmt.Sprint("min.insync.replicas=", max(len(replicas)-1, 1)))}
+	case noRoom:
+		return "Its disk has no room for a second copy. Free space, or take the replica off this broker with blumfeld cluster move.", disk
+	case tooOften:
+		remove := status.Run("cluster", "strays", "delete", fmt.Sprint(me), "--yes")
+		remove.LosesRecords = true
+		return fmt.Sprintf("The partition has %d stray folders there already, so check the disk. It is copied again when they are deleted.", maxStrays),
+			append(disk, remove)
+	}
+	return "The broker examines it, and copies it again if another replica is whole.", wait
+}

@@ -1,0 +1,175 @@
+// Package logrepair owns what a running broker does about a damaged log. It must not know the format of files, or how a follower copies.
+//
+// A replica with a bad batch stays in the ISR, because its other records can be the only good ones. It only hands the leadership over. A
+// replica whose log cannot be loaded leaves at once, if another one can lead. Either gives up its log only after the leader has read all of
+// its own, and then keeps it as stray.
+//
+// Nothing here is stored. The cluster learns of the loss before the folder is renamed, so after a crash the start finds the old log, a
+// missing one, or a copy that must catch up.
+//
+// Deviation: Kafka serves the damaged bytes, or fails the whole directory.
+package logrepair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"blumfeld/broker/peer"
+	"blumfeld/broker/replica"
+	"blumfeld/controller"
+	"blumfeld/controller/metadata"
+	"blumfeld/internal/lib/backoff"
+	"blumfeld/logstore"
+)
+
+const (
+	stepBytes   = 4 << 20 // that one step reads, so that a large log does not hold up the others
+	callTimeout = 5 * time.Second
+	shortPause  = 10 * time.Millisecond
+	longPause   = 2 * time.Second
+)
+
+// Options configure a Mender.
+type Options struct {
+	NodeID     int32
+	Set        *replica.Set
+	Controller *controller.Controller
+	Settings   func(*metadata.Image, *metadata.Topic) replica.Settings
+	Connect    func(broker int32) *peer.Peer
+	Damaged    <-chan struct{}                               // gets an element when the Damage of a log has changed
+	Shed       func(p *replica.Partition, before int64) bool // deletes local records, if tiered storage has them
+	Logger     *slog.Logger
+}
+
+// Mender looks after the damaged logs of one broker.
+type Mender struct {
+	Options
+	opened chan struct{}        // gets an element when a repair begins
+	peers  map[int32]*peer.Peer // only Run uses them
+	copies []running            // the same
+
+	mu      sync.Mutex // not held during I/O
+	repairs map[*logstore.Log]*repair
+}
+
+// running is a copy that may not have caught up yet.
+type running struct {
+	logstore.FoundLog
+	bytes int64 // of the damaged log
+}
+
+// New returns a Mender, which repairs nothing before Run.
+func New(o Options) *Mender {
+	return &Mender{Options: o, opened: make(chan struct{}, 1), peers: make(map[int32]*peer.Peer), repairs: make(map[*logstore.Log]*repair)}
+}
+
+// Run works until ctx ends. Without damage it has no timer and no connection.
+func (m *Mender) Run(ctx context.Context) {
+	defer m.disconnect()
+	var again <-chan time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-again:
+		case <-m.opened:
+		case <-m.Damaged:
+			for p := range m.Set.All() {
+				m.notice(p.Log())
+			}
+		}
+		began := time.Now()
+		if due, busy := m.round(ctx); busy {
+			again = time.After(max(time.Until(due), min(time.Since(began), longPause), shortPause)) // clients get half of the disk's time
+		} else {
+			m.disconnect()
+		}
+	}
+}
+
+// notice begins a repair if a log reports damage that was not examined yet. It returns the state of the log.
+func (m *Mender) notice(log *logstore.Log) state {
+	err := log.Damage()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r := m.repairs[log]
+	if err != nil && (r == nil || r.shown.stage == sound && r.reported != err.Error()) {
+		r = m.beginLocked(log, 0)
+	}
+	if r == nil {
+		return state{}
+	}
+	return r.shown
+}
+
+// beginLocked begins a repair with the search for damage from an offset on.
+func (m *Mender) beginLocked(log *logstore.Log, from int64) *repair {
+	r := &repair{
+		Mender: m, log: log, reported: fmt.Sprint(log.Damage()), shown: state{stage: working}, from: from,
+		steps:     pace{pauses: backoff.Backoff{Min: shortPause, Max: longPause}},
+		handovers: pace{pauses: backoff.Backoff{Min: 250 * time.Millisecond, Max: time.Minute}},
+		renewals:  pace{pauses: backoff.Backoff{Min: 250 * time.Millisecond, Max: 5 * time.Minute}},
+	}
+	m.repairs[log] = r
+	select {
+	case m.opened <- struct{}{}:
+	default:
+	}
+	return r
+}
+
+// round takes one step of each repair that is due, and returns when the next one is.
+func (m *Mender) round(ctx context.Context) (due time.Time, busy bool) {
+	m.mu.Lock()
+	all := slices.Collect(maps.Values(m.repairs))
+	m.mu.Unlock()
+	for _, r := range all {
+		p, err := m.Set.GetByID(r.log.TopicID(), r.log.Topic(), r.log.Partition())
+		if err == nil && p.Log() != r.log || err != nil && !m.Set.Outdated() {
+			m.mu.Lock()
+			delete(m.repairs, r.log)
+			m.mu.Unlock()
+			continue
+		}
+		if r.shown.stage != sound && r.steps.take() && err == nil && ctx.Err() == nil {
+			r.show(r.step(ctx, p))
+			m.notice(r.log) // a reader can have met further damage behind the search
+		}
+		if r.shown.stage != sound && (!busy || r.steps.due.Before(due)) {
+			due, busy = r.steps.due, true
+		}
+	}
+	return due, busy
+}
+
+// pace spaces out the attempts at something.
+type pace struct {
+	pauses backoff.Backoff
+	due    time.Time
+}
+
+// take reports whether an attempt is due, and counts it.
+func (p *pace) take() bool {
+	now := time.Now()
+	if now.Before(p.due) {
+		return false
+	}
+	p.due = now.Add(p.pauses.Next())
+	return true
+}
+
+func (p *pace) reset() {
+	p.pauses.Reset()
+	p.due = time.Time{}
+}
+
+func unloadable(log *logstore.Log) bool {
+	_, ok := errors.AsType[*logstore.Shortfall](log.Damage())
+	return ok
+}

@@ -1,0 +1,41 @@
+package rollback
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"blumfeld/controller/store"
+)
+
+const (
+	marksPrefix = "marks/" // outside of metadata.Prefix, so that a mark makes no new Image
+	void        = "void"   // the cluster knows already that the broker can have seen more
+)
+
+func markKey(id int32) string { return fmt.Sprintf("%s%d/", marksPrefix, id) }
+
+// mark is what the store has for one broker.
+type mark struct {
+	number        int64
+	void          bool
+	written, read int64 // revisions; `written` is 0 without a mark
+}
+
+func readMark(ctx context.Context, s store.Store, id int32) (mark, error) {
+	kvs, revision, err := s.Range(ctx, markKey(id))
+	if err != nil || len(kvs) == 0 {
+		return mark{read: revision}, err
+	}
+	number, err := strconv.ParseInt(string(kvs[0].Value), 10, 63)
+	return mark{number: number, void: err != nil, written: kvs[0].ModRevision, read: revision}, nil
+}
+
+// ResetMarks is for a store that node `id` has just filled. Any other broker that returns without being awaited then finds it old.
+func ResetMarks(ctx context.Context, s store.Store, id int32) error {
+	_, _, err := s.Txn(ctx, nil, []store.Op{store.DeletePrefix(marksPrefix)})
+	if err == nil {
+		_, _, err = s.Txn(ctx, nil, []store.Op{store.Put(markKey(id), []byte(void))})
+	}
+	return err
+}

@@ -1,0 +1,124 @@
+package status
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"blumfeld/admin"
+)
+
+// majority judges whether there is an active controller, and whether all brokers know it.
+func (j *judge) majority() {
+	knows := func(want bool) []int32 {
+		return j.nodes(func(n *admin.Node) bool {
+			r, ok := j.Reports[n.ID]
+			return ok && (r.Controller >= 0) == want
+		})
+	}
+	// A broker can remember a controller that has died, so only a controller's own word counts.
+	leads := slices.ContainsFunc(knows(true), func(id int32) bool { return j.Reports[id].Controller == id })
+	if cutOff := knows(false); len(cutOff) > 0 && (leads || j.changes()) {
+		j.Problems.Add("broker_cut_off", "no contact with the active controller", named("broker ", cutOff),
+			"Repair the network between the nodes.", each(cutOff, Repair)...)
+		return
+	}
+	if !j.Stale() {
+		return
+	}
+	noVote := func(id int32) bool { return j.Reports[id].NoVote || j.Unready[id].NoVote && !j.beforeRestore(id) }
+	noMetadata := func(id int32) bool { return j.Reports[id].Empty || j.Unready[id].Empty || j.beforeRestore(id) }
+	// A new voter soon gets the metadata and its vote, unless those that can give them are lost.
+	growing := leads || !slices.ContainsFunc(j.Quorum.Voters, func(v admin.Voter) bool {
+		return !noVote(v.ID) && (noMetadata(v.ID) || v.Missing && !j.runs(v.ID))
+	})
+	var all, running, empty, stopped []int32
+	for _, v := range j.Quorum.Voters {
+		switch all = append(all, v.ID); {
+		case noVote(v.ID) && growing:
+			running = append(running, v.ID)
+		case noMetadata(v.ID): // only a majority can give it a vote again
+			empty = append(empty, v.ID)
+		case !v.Missing || j.runs(v.ID):
+			running = append(running, v.ID)
+		default:
+			stopped = append(stopped, v.ID)
+		}
+	}
+	advice, commands := "Start a majority of the controllers. Until then no leader or topic can change.", each(stopped, Start)
+	if len(j.Nodes) == 0 && len(stopped) > 0 { // no seed could name the addresses of the others
+		advice = "First ask again with all nodes in -b: one that was not asked looks stopped. " + advice
+	}
+	if len(empty) > 0 && (len(running) > 0 || j.joined()) { // otherwise the cluster can be new
+		advice += fmt.Sprintf(" A controller without metadata (%s) counts as gone, unless you bring back its disk.", commas(empty))
+		commands = append(commands, each(empty, Repair)...)
+	}
+	continueOn := func(node int32, args ...string) {
+		c := RunStopped(node, args...).ifGone(only(all, func(id int32) bool { return !slices.Contains(running, id) })...).losing()
+		c.StopAll = true
+		commands = append(commands, c)
+	}
+	voting := only(running, func(id int32) bool { return growing || !noVote(id) })
+	switch members := j.members(); {
+	case 2*len(voting) > len(all):
+		advice = "A majority of them runs. If they elect none within seconds, repair their disks or the network between them."
+		commands = append(each(stopped, Start), each(running, Repair)...)
+	case j.Kafka:
+	case len(running) > 0:
+		if len(running) > 1 {
+			advice += " Before a recovery, blumfeld recover-quorum without an id shows on each of them whose metadata is the newest."
+		}
+		best := slices.Concat(voting, running)[0]
+		continueOn(best, "recover-quorum", fmt.Sprint(best))
+	case len(members) > 0 && len(all) > 0:
+		advice += " If none has its disk, one broker rebuilds the metadata, and the others join it again. " +
+			"With a backup, use restore FILE instead of recover, which loses configurations, ACLs and users."
+		continueOn(members[0], "recover")
+	default:
+		advice += " If that is impossible, see blumfeld recover-quorum; if no controller has its disk, blumfeld restore or recover."
+	}
+	j.Problems.Add("no_quorum", "no active controller", named("controller ", all), advice, commands...)
+}
+
+// members returns the running nodes of a joined cluster. Each of them can become its only voter.
+func (j *judge) members() []int32 {
+	ids := slices.AppendSeq(slices.Collect(maps.Keys(j.Reports)), maps.Keys(j.Unready))
+	slices.Sort(ids)
+	return only(slices.Compact(ids), func(id int32) bool { return j.Reports[id].Joined || j.Unready[id].Joined && !j.beforeRestore(id) })
+}
+
+// controllers judges the voters that the active controller does not hear from.
+func (j *judge) controllers() {
+	if j.Quorum == nil {
+		return
+	}
+	missing := j.missingVoters()
+	stopped := only(missing, func(id int32) bool { return !j.runs(id) })
+	moved := only(missing, func(id int32) bool { return slices.Contains(j.Moved, id) })
+	advice, commands := "Start it.", append(each(stopped, Start), each(only(missing, j.runs), Repair)...)
+	switch {
+	case j.Stale():
+		missing, commands = stopped, each(stopped, Start)
+	case len(moved) > 0:
+		advice = "A controller with an empty disk cannot move. If it stays missing, bring back its disk, or remove it and add it with its new address."
+		commands = append(commands, each(moved, removeController)...)
+	case len(stopped) == 0:
+		advice = "It runs. If it has no vote within seconds, repair its disk or its network."
+	case j.joined():
+		advice += " Its vote ends when its broker is drained."
+	default:
+		for _, id := range stopped {
+			commands = append(commands, removeController(id).ifGone(id))
+		}
+	}
+	j.Problems.Add("controller_missing", "missing", named("controller ", missing), advice, commands...)
+}
+
+func removeController(id int32) Command {
+	return Run("cluster", "controllers", "remove", fmt.Sprint(id), "--yes")
+}
+
+// notAdded reports whether a node waits as a controller of its properties, but is none of the cluster.
+func (j *judge) notAdded(r Readiness) bool {
+	return j.changes() && r.EmptyController() && !slices.ContainsFunc(j.Quorum.Voters, func(v admin.Voter) bool { return v.ID == r.Node })
+}

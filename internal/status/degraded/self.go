@@ -1,0 +1,123 @@
+package degraded
+
+import "time"
+
+const (
+	// Patience is how long a symptom lasts before a broker believes it.
+	Patience = 4 * time.Second
+	// ProbeTime is how long a probe waits for its answer.
+	ProbeTime = 2 * time.Second
+	// remindEvery is how often an isolated broker makes its clients look for other leaders.
+	remindEvery = 5 * time.Second
+)
+
+// Probe is the outcome of a question to another broker.
+type Probe struct {
+	Broker   int32
+	Answered bool
+	Refused  bool  // by its machine, so its process has ended
+	Revision int64 // of its metadata; 0 if it does not tell
+	Replaced bool  // in this metadata the asking broker is fenced, or has a mark that stalls
+}
+
+// Signs are what a broker sees at one look.
+type Signs struct {
+	// Passed is the planned time since the last look. A pause of the whole process adds nothing, and so is no symptom.
+	Passed     time.Duration
+	DiskHangs  bool
+	Doubts     bool    // see Report
+	Confirmed  bool    // a majority of the controllers has recently confirmed this broker, or it is alone
+	Heard      bool    // the active controller answers its heartbeats
+	Survey     bool    // and wants it to probe
+	StoreFails bool    // the last probe of the metadata store had no answer
+	Marked     Kind    // in its own metadata
+	Known      int64   // the revision of this metadata
+	Applied    int64   // the revision that its partitions have
+	Probes     []Probe // the last one of each other broker that is not fenced, if it has ended
+}
+
+// Dismissal says whose connections a broker closes. These clients then ask for the leaders again.
+type Dismissal uint8
+
+// The dismissals.
+const (
+	Nobody      Dismissal = iota
+	RecordUsers           // producers and consumers
+	Everybody
+)
+
+// Conduct is what a broker says and does until its next look.
+type Conduct struct {
+	Sick    Kind
+	Report  Report
+	Probe   bool // it must probe the other brokers
+	Dismiss Dismissal
+	// Outdated is a revision in which other brokers have its work, and which it has not applied; or 0.
+	Outdated int64
+}
+
+// Self is what a broker remembers between two looks. The zero value is a healthy broker.
+type Self struct {
+	unconfirmed, unmoved, sinceReminder time.Duration
+	known                               int64
+	replaced                            bool
+}
+
+// Look returns the conduct for the signs.
+func (s *Self) Look(at Signs) Conduct {
+	s.unconfirmed = lasting(s.unconfirmed, at.Passed, !at.Confirmed)
+	s.unmoved = lasting(s.unmoved, at.Passed, !at.Confirmed && at.Known == s.known)
+	s.known = at.Known
+	c := Conduct{
+		Report: Report{Doubts: at.Doubts},
+		Probe:  at.DiskHangs || at.Doubts || at.Heard && at.Survey || !at.Confirmed,
+	}
+	var newest Probe
+	answered, silent := 0, 0
+	for _, p := range at.Probes {
+		if p.Revision > newest.Revision {
+			newest = p
+		}
+		if p.Answered {
+			answered++
+			continue
+		}
+		if c.Report.Unreached = append(c.Report.Unreached, p.Broker); !p.Refused {
+			silent++
+		}
+	}
+	switch {
+	case at.DiskHangs:
+		c.Sick, c.Report.Own = DiskHangs, DiskHangs
+	case at.Heard && at.StoreFails && s.unmoved >= Patience && newest.Revision > at.Known:
+		c.Sick, c.Report.Own = MetadataHangs, MetadataHangs
+	case !at.Heard && s.unconfirmed >= Patience && silent > 0 && (answered == 0 || silent > answered+1):
+		c.Sick = Isolated
+	default:
+		c.Sick = at.Marked
+	}
+	// Without a symptom, a broker may just be a moment behind: it has returned from a pause, for example.
+	if newest.Replaced && newest.Revision > at.Applied && !at.Confirmed && (c.Sick != "" || s.unmoved >= Patience) {
+		if c.Outdated = newest.Revision; c.Sick == "" {
+			c.Sick = MetadataHangs
+		}
+	}
+	replaced := c.Outdated > 0 || at.DiskHangs && at.Marked != "" && at.Applied == at.Known
+	switch {
+	case replaced && !s.replaced:
+		c.Dismiss = Everybody // any of their requests may wait for the disk
+	case c.Sick == Isolated && s.sinceReminder == 0:
+		c.Dismiss = RecordUsers // it goes on serving those who return, because it may be the last broker
+	}
+	s.replaced = replaced
+	s.sinceReminder = lasting(s.sinceReminder, at.Passed, c.Sick == Isolated && s.sinceReminder+at.Passed < remindEvery)
+	return c
+}
+
+// lasting returns for how long a condition has held.
+func lasting(before, passed time.Duration, holds bool) time.Duration {
+	if !holds {
+		return 0
+	}
+	return before + passed
+}

@@ -1,0 +1,143 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"blumfeld/admin"
+)
+
+// abortTime is how long a coordinator may take to abort a transaction after its timeout. It also covers a small difference of the clocks.
+const abortTime = time.Minute
+
+func name(p admin.Place) string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
+
+func (j *judge) partitions() {
+	var moving, belowMin, lagging, displaced []string
+	var leaderless []*admin.Partition
+	needed, behind := make(map[int32]bool), make(map[int32]bool) // the brokers that belowMin and lagging wait for
+	before := make(map[admin.Place][]int32)                      // a replica that a move adds is not expected to be in sync
+	for _, m := range j.Moves {
+		moving = append(moving, name(m.Place))
+		if m.ToDir == "" {
+			before[m.Place] = m.From
+		}
+	}
+	for _, t := range j.Topics {
+		for _, p := range t.Partitions {
+			replicas, moves := before[p.Place()]
+			if !moves {
+				replicas = p.Replicas
+			}
+			expected := len(p.Replicas)
+			if j.Automatic { // the replicas that the cluster adds do not count yet
+				expected = len(replicas)
+			}
+			switch {
+			case p.Leader < 0:
+				leaderless = append(leaderless, p)
+			case len(p.ISR) < min(j.MinISR[t.Name], expected): // as in Kafka, a partition never needs more replicas than it has
+				belowMin = append(belowMin, name(p.Place()))
+				noteOutOfSync(needed, p.Replicas, p.ISR)
+			case len(p.ISR) < len(replicas):
+				lagging = append(lagging, name(p.Place()))
+				noteOutOfSync(behind, replicas, p.ISR)
+			case !moves && slices.Index(p.Replicas, p.Leader) > 0:
+				displaced = append(displaced, name(p.Place()))
+			}
+		}
+	}
+	j.leaderless(leaderless)
+	j.outOfSync("below_min_isr", "below min.insync.replicas", belowMin, "Writes with acks=all fail until more replicas are in sync.", needed)
+	j.outOfSync("under_replicated", "a replica is out of sync", lagging, "Replicas catch up by themselves while their brokers run.", behind)
+	j.Notes.Add("moving", "moving", moving, "See blumfeld cluster move --list.", Wait())
+	j.Notes.Add("leader_not_preferred", "not led by the first replica", displaced, "An election hands them back.", Run("cluster", "elect"))
+	if len(moving) == 0 {
+		j.Notes.Add("throttled", "throttled, although nothing moves", named("broker ", j.Throttled),
+			"A finished move can have left its throttle.", Run("cluster", "move", "--follow"))
+	}
+}
+
+func noteOutOfSync(brokers map[int32]bool, replicas, isr []int32) {
+	for _, id := range replicas {
+		brokers[id] = brokers[id] || !slices.Contains(isr, id)
+	}
+}
+
+// outOfSync adds a problem that ends when some brokers have caught up. One that reaches most others looks well, even if it misses a leader.
+func (j *judge) outOfSync(kind, text string, subjects []string, advice string, brokers map[int32]bool) {
+	ids := j.nodes(func(n *admin.Node) bool { return up(n) && brokers[n.ID] })
+	if len(ids) > 0 {
+		advice += fmt.Sprintf(" If this lasts, check the disk of %s, and the network from there to the leaders.", Some(named("broker ", ids)))
+	}
+	j.Problems.Add(kind, text, subjects, advice, append([]Command{Wait()}, each(ids, Repair)...)...)
+}
+
+// drains judges the drains that can never end, because a drain lowers no replication factor.
+func (j *judge) drains() {
+	ids := only(j.Draining, func(id int32) bool { return j.is(id, up) })
+	if len(ids) == 0 || len(j.Moves) > 0 || !j.changes() || !j.Well() {
+		return
+	}
+	left := len(j.Nodes) - len(ids)
+	commands := each(ids, func(id int32) Command { return Run("cluster", "drain", fmt.Sprint(id), "--cancel") })
+	if wide := j.widerThan(left); left > 0 && len(wide) == 0 {
+		return
+	} else if left > 0 {
+		commands = append(commands, Run(withOperands(keepFewer(ids, left), wide...)...))
+	}
+	j.Problems.Add("drain_stuck", "too few other brokers to drain", named("broker ", ids),
+		"Add a broker, or choose between this broker and fewer copies.", commands...)
+}
+
+// widerThan returns the topics that have a partition with more than n replicas.
+func (j *judge) widerThan(n int) (topics []string) {
+	for _, t := range j.Topics {
+		if slices.ContainsFunc(t.Partitions, func(p *admin.Partition) bool { return len(p.Replicas) > n }) {
+			topics = append(topics, t.Name)
+		}
+	}
+	return topics
+}
+
+func keepFewer(off []int32, replicas int) []string {
+	return []string{"cluster", "move", "--off", commas(off), "--replicas", fmt.Sprint(replicas), "--yes"}
+}
+
+// copies names the topics that the loss of one disk would damage, although there are brokers for more copies.
+func (j *judge) copies() {
+	var single []string
+	for _, t := range j.Topics {
+		if len(j.Nodes) > 1 && slices.ContainsFunc(t.Partitions, func(p *admin.Partition) bool { return len(p.Replicas) == 1 }) {
+			single = append(single, t.Name)
+		}
+	}
+	more := Wait()
+	if n := min(len(j.Nodes)-len(j.Draining), 3); n > 1 && j.Well() {
+		more = Run(withOperands([]string{"cluster", "move", "--replicas", fmt.Sprint(n), "--yes"}, single...)...)
+	}
+	j.Notes.Add("single_copy", "only one copy", single, "A move adds more while the cluster is well.", more)
+	j.Notes.Add("draining", "draining", named("broker ", j.Draining), "The same command shows the progress.",
+		each(j.Draining, func(id int32) Command { return Run("cluster", "drain", fmt.Sprint(id)) })...)
+}
+
+func (j *judge) transactions(now time.Time) {
+	var hanging, overdue, long []string
+	for _, t := range j.Hanging {
+		hanging = append(hanging, fmt.Sprintf("producer %d in %s at offset %d", t.ProducerID, name(t.Place), t.Offset))
+	}
+	for _, t := range j.Open {
+		switch age := now.Sub(t.Began); {
+		case t.Began.IsZero():
+		case age > t.Timeout+abortTime:
+			overdue = append(overdue, t.ID)
+		case age > time.Minute:
+			long = append(long, t.ID)
+		}
+	}
+	const effect, see = "read_committed consumers wait for it.", " See blumfeld cluster transactions."
+	j.Problems.Add("hanging_transaction", "hanging transaction", hanging, effect, Run("cluster", "transactions", "abort", "--hanging", "--yes"))
+	j.Problems.Add("overdue_transaction", "transaction open after its timeout", overdue, "It ends when all its partitions can be written."+see, Wait())
+	j.Notes.Add("long_transaction", "transaction open for more than a minute", long, effect+see, Wait())
+}
