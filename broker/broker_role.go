@@ -46,7 +46,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	deps := n.brokerDeps(brokers, p, c)
 	schemas := n.addRegistry(deps, brokers)
 	n.addTier(deps, live)
-	n.addSteward(deps, live)
+	n.addSnapshots(deps, live)
 	n.reportTier(deps)
 	n.addMirrors(deps, live, brokers, schemas)
 	n.reportMirrors(deps)
@@ -66,14 +66,14 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 		n.certificates.Apply(v)
 	}
 	configure(n.controller.Image())
-	if err := n.joinAsWitness(ctx, cluster.Broker{Endpoints: site.endpoints, Dirs: n.dirs, Set: p.set, Live: live, Server: s, Replication: p.replication}); err != nil {
+	if err := n.joinAndDetectRollback(ctx, cluster.Broker{Endpoints: site.endpoints, Dirs: n.dirs, Set: p.set, Live: live, Server: s, Replication: p.replication}); err != nil {
 		return Started{}, err
 	}
 	if err := c.Start(ctx); err != nil {
 		return Started{}, err
 	}
 	n.parts.push(follow(n.controller, configure, n.whileRegistered(p.apply), brokers.Apply, n.whileRegistered(c.Apply), n.whileRegistered(n.prover.Apply),
-		n.whileRegistered(n.keeper.Apply), n.whileRegistered(n.steward.Apply), n.whileRegistered(n.copier.Apply), n.whileRegistered(n.mirrors.Apply), n.stopIfRemoved))
+		n.whileRegistered(n.uploader.Apply), n.whileRegistered(n.snapshots.Apply), n.whileRegistered(n.copier.Apply), n.whileRegistered(n.mirrors.Apply), n.stopIfRemoved))
 	n.keepHouse(p.set)
 	n.parts.push(c.StopTxns)
 

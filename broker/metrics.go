@@ -26,7 +26,7 @@ func (n *node) collector(s *server.Server, b *metrics.Broker) *metrics.Collector
 func (n *node) brokerMetrics(set *replica.Set, c *coordinators.Coordinators, others *peer.Brokers) *metrics.Broker {
 	return &metrics.Broker{
 		Set: set, Dirs: n.dirs.All, Groups: c.Groups, Txns: c.Txns, Shares: c.Shares.Leader, ShareStates: c.Shares.Router, Others: others,
-		Facts: n.self.Facts, Mirrors: n.mirrorReport().Conditions, Keeper: n.keeper, Reader: n.reader, HasTier: config.Tier.Of(n.Values) != "",
+		Facts: n.self.Facts, Mirrors: n.mirrorReport().Conditions, Keeper: n.uploader, Reader: n.reader, HasTier: config.Tier.Of(n.Values) != "",
 		EachPartition: config.MetricsPerPartition.Of(n.Values), MaxGroups: config.MetricsMaxGroups.Of(n.Values),
 	}
 }

@@ -20,11 +20,11 @@ import (
 func (n *node) addMirrors(deps *api.Deps, live *settings.Live, brokers *peer.Brokers, service *registry.Service) {
 	dialer := source.Dialer{Network: n.Network, Allowed: config.MirrorAllowedHosts.Of(n.Values), Self: n.controller.Image().ClusterID()}
 	n.copier = copier.New(copier.Options{
-		NodeID: deps.NodeID, Set: deps.Partitions, Controller: n.controller, DeleteTiered: n.keeper.DeleteRecords, Logger: n.Logger,
+		NodeID: deps.NodeID, Set: deps.Partitions, Controller: n.controller, DeleteTiered: n.uploader.DeleteRecords, Logger: n.Logger,
 		Open: func(spec mirror.Spec, login []byte) (copier.Source, error) { return dialer.Open(spec, login) },
 	})
 	n.parts.push(n.copier.Stop)
-	acls := &acls.Keeper{
+	acls := &acls.Syncer{
 		NodeID: deps.NodeID, Policy: deps.Policy, Controller: n.controller, Store: n.store, Open: dialer.Open,
 		Groups: deps.Groups, Txns: deps.Txns, PartitionOf: api.CoordinatorPartition, Brokers: brokers,
 	}

@@ -67,8 +67,8 @@ type node struct {
 	store        store.Store
 	bucket       bucket.Store
 	prover       *identity.Prover
-	keeper       *uploader.Keeper
-	steward      *snapshots.Steward // nil without a bucket
+	uploader     *uploader.Uploader
+	snapshots    *snapshots.Manager // nil without a bucket
 	lastUploads  stopUploads
 	copier       *copier.Copier
 	mirrors      *manager.Manager

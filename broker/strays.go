@@ -15,10 +15,10 @@ import (
 // keepStrays serves the calls about stray folders, and tidies up.
 func (n *node) keepStrays(deps *api.Deps) {
 	live := settings.NewLive(n.Values, n.controller.Image)
-	k := &strays.Keeper{
+	k := &strays.Manager{
 		NodeID: deps.NodeID, Set: deps.Partitions, Connect: n.cluster.Peers().Broker, Logger: n.Logger,
-		Steward: func() *snapshots.Steward { return n.steward },
-		Rate:    func() int64 { return config.BalanceRate.Of(live.At(n.controller.Image())) },
+		Snapshots: func() *snapshots.Manager { return n.snapshots },
+		Rate:      func() int64 { return config.BalanceRate.Of(live.At(n.controller.Image())) },
 	}
 	maps.Copy(deps.Operations, k.Operations())
 	start := n.controller.Image()

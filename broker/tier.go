@@ -20,7 +20,7 @@ import (
 // addTier prepares the work for tiered topics. It is also needed without a bucket, because their retention is a part of it.
 func (n *node) addTier(deps *api.Deps, live *settings.Live) {
 	quota := throttle.NewQuota(throttle.Unlimited)
-	n.keeper = uploader.New(uploader.Options{
+	n.uploader = uploader.New(uploader.Options{
 		NodeID: deps.NodeID, BrokerEpoch: n.cluster.Epoch, Set: deps.Partitions, Controller: n.controller,
 		Bucket: n.bucket, Proved: n.prover.MayWrite, ReadOnly: config.TierReadOnly.Of(n.Values),
 		Policy: live.Tier,
@@ -45,21 +45,21 @@ func (n *node) addTier(deps *api.Deps, live *settings.Live) {
 		Copiers:  func() int { return config.RemoteLogManagerCopierThreadPoolSize.Of(live.Current()) },
 		Now:      n.Now, Logger: n.Logger,
 	})
-	n.parts.push(n.keeper.Stop)
-	deps.Tier = n.keeper
+	n.parts.push(n.uploader.Stop)
+	deps.Tier = n.uploader
 }
 
 // stopUploads gives the bucket what it lacks when the broker is told to stop. Its zero value does nothing.
 type stopUploads struct {
-	keeper  *uploader.Keeper
-	steward *snapshots.Steward
-	left    time.Duration // of blumfeld.tier.stop.ms
+	uploader  *uploader.Uploader
+	snapshots *snapshots.Manager
+	left      time.Duration // of blumfeld.tier.stop.ms
 }
 
 // prepareStopUploads is for a node that has started, and stops at its user's wish. After a failure its records prove nothing.
 func (n *node) prepareStopUploads() {
-	if n.steward != nil && !config.TierReadOnly.Of(n.Values) {
-		n.lastUploads = stopUploads{n.keeper, n.steward, config.Millis(config.TierStopMs.Of(n.Values))}
+	if n.snapshots != nil && !config.TierReadOnly.Of(n.Values) {
+		n.lastUploads = stopUploads{n.uploader, n.snapshots, config.Millis(config.TierStopMs.Of(n.Values))}
 	}
 }
 
@@ -112,8 +112,8 @@ func (u *stopUploads) flush(limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	var both errgroup.Group
-	both.Go(func() error { return u.keeper.Flush(ctx) })
-	both.Go(func() error { return u.steward.Flush(ctx) })
+	both.Go(func() error { return u.uploader.Flush(ctx) })
+	both.Go(func() error { return u.snapshots.Flush(ctx) })
 	err := both.Wait()
 	u.left = max(u.left-time.Since(began), u.left-limit)
 	return err

@@ -23,7 +23,7 @@ func (n *node) addReader(live *settings.Live, reclaim func()) {
 			}
 			return wait
 		},
-		Recheck: func(p *replica.Partition) { n.keeper.Recheck(p) },
+		Recheck: func(p *replica.Partition) { n.uploader.Recheck(p) },
 		Idle:    reclaim, Now: n.Now, Logger: n.Logger,
 	})
 	n.parts.push(n.reader.Stop)

@@ -8,7 +8,7 @@ import (
 
 // reportTier adds tiered storage to the broker's report, and tells its sizes.
 func (n *node) reportTier(deps *api.Deps) {
-	t := selfcheck.Tier{Node: deps.NodeID, Values: n.Values, Image: n.controller.Image, Prover: n.prover, Keeper: n.keeper, Reader: n.reader, Steward: n.steward}
+	t := selfcheck.Tier{Node: deps.NodeID, Values: n.Values, Image: n.controller.Image, Prover: n.prover, Uploader: n.uploader, Reader: n.reader, Snapshots: n.snapshots}
 	deps.Operations[rpc.DescribeTier] = t.Describe
 	n.self.Checks = append(n.self.Checks, t.AddFindings)
 }

@@ -32,7 +32,7 @@ func fetch(_ context.Context, d *Deps, r *Request) Reply {
 	op := &fetchOp{
 		d: d, r: r, out: out,
 		follower:      follower{id: in.ReplicaID, epoch: -1, listener: r.Listener},
-		maxBytes:      r.bill.fetchBytes(min(int(in.MaxBytes), d.FetchMaxBytes)),
+		maxBytes:      r.quotaUsage.fetchBytes(min(int(in.MaxBytes), d.FetchMaxBytes)),
 		readCommitted: in.IsolationLevel == readCommitted,
 		deadline:      r.Received.Add(time.Duration(in.MaxWaitMillis) * time.Millisecond),
 	}
@@ -369,7 +369,7 @@ func (o *fetchOp) wait(ctx context.Context) Reply {
 // finish builds the response and updates the session. A response contains every partition that has an error, also in a session. So
 // a tiny request of a large session can get a large response, and finish reserves memory for these partitions.
 func (o *fetchOp) finish() Reply {
-	if o.r.bill.refusesFetch(o.r.Received) {
+	if o.r.quotaUsage.refusesFetch(o.r.Received) {
 		o.release()
 		o.out.SessionID = o.d.Sessions.skip(o.session)
 		return answer(o.out)
@@ -380,7 +380,7 @@ func (o *fetchOp) finish() Reply {
 	if o.r.faults != nil {
 		o.r.faults.beforeRecords(o)
 	}
-	o.r.bill.charge(quota.Fetch, float64(o.bytes))
+	o.r.quotaUsage.charge(quota.Fetch, float64(o.bytes))
 	if o.failed > 0 {
 		if err := o.d.responseBudget(o.r).take(o.failed * failedFetchSize); err != nil {
 			o.release()

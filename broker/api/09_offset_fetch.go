@@ -35,7 +35,7 @@ func offsetFetch(_ context.Context, d *Deps, r *Request) Reply {
 		if in.RequireStable {
 			refusal = d.confirmCoordinator(ctx)
 		}
-		defer r.bill.chargeTime(r.bill.now())
+		defer r.quotaUsage.chargeTime(r.quotaUsage.now())
 		image, budget := d.Partitions.Image(), d.responseBudget(r)
 		if r.Version >= 8 {
 			for _, asked := range in.Groups {

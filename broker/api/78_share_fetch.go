@@ -46,13 +46,13 @@ func shareFetch(_ context.Context, d *Deps, r *Request) Reply {
 	o.config = d.Shares.Config(*in.GroupID)
 	o.fetch = leader.Fetch{
 		Read: leader.Read{
-			Config: &o.config, MaxBytes: r.bill.fetchBytes(min(int(in.MaxBytes), d.FetchMaxBytes)),
+			Config: &o.config, MaxBytes: r.quotaUsage.fetchBytes(min(int(in.MaxBytes), d.FetchMaxBytes)),
 			MaxRecords: int(in.MaxRecords), Exact: in.ShareAcquireMode == recordLimit, BatchSize: int(in.BatchSize),
 		},
 		MinBytes: int(in.MinBytes), Deadline: r.Received.Add(time.Duration(in.MaxWaitMillis) * time.Millisecond),
 		Replica: func(w leader.Wanted) (*replica.Partition, error) { return shareReplica(d, r, w.Topic, w.Partition) },
 	}
-	if r.bill.refusesFetch(r.Received) {
+	if r.quotaUsage.refusesFetch(r.Received) {
 		o.fetch.MaxRecords, o.fetch.Deadline = 0, r.Received // the member locks no records, but its acknowledgements count
 	}
 	var asked []leader.Wanted
@@ -171,7 +171,7 @@ func (o *shareFetchOp) finish() Reply {
 	if o.r.faults != nil && failed == 0 {
 		o.r.faults.beforeShareRecords(o.d, &o.fetch)
 	}
-	o.r.bill.charge(quota.Fetch, float64(bytes))
+	o.r.quotaUsage.charge(quota.Fetch, float64(bytes))
 	leaders := &newLeaders{d: o.d, r: o.r}
 	o.out.AcquisitionLockTimeoutMillis = int32(o.config.Lock.Milliseconds())
 	var records [][]replica.Slice

@@ -31,7 +31,7 @@ import (
 // Deps holds the dependencies of the handlers. It does not change after the first
 // request.
 type Deps struct {
-	Tier *uploader.Keeper // nil if the node is only a controller
+	Tier *uploader.Uploader // nil if the node is only a controller
 
 	NodeID int32
 	// InterBrokerListener is the name of the listener on which this broker connects to others, and expects them.
@@ -112,8 +112,8 @@ type Request struct {
 	// the connection ends. If the field Reserve is nil, there is no limit. See responseBudget.
 	Reserve func(size int) error
 
-	bill   *bill          // nil while no client quota exists
-	faults *requestFaults // nil if no fault rule can hit the request
+	quotaUsage *quotaUsage    // nil while no client quota exists
+	faults     *requestFaults // nil if no fault rule can hit the request
 
 	call *rpc.Call // only for the rule of an operation
 }

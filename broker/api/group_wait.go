@@ -21,7 +21,7 @@ const storeGrace = 2 * time.Second
 // inTurn builds the response after all earlier requests of the connection are answered.
 func inTurn(r *Request, build func() Reply) Reply {
 	return Reply{Wait: func(context.Context) Reply {
-		defer r.bill.chargeTime(r.bill.now())
+		defer r.quotaUsage.chargeTime(r.quotaUsage.now())
 		return build()
 	}}
 }

@@ -79,8 +79,8 @@ func (a *Account) handle(ctx context.Context, api *API, d *Deps, r *Request) Rep
 		return api.Handle(ctx, d, r)
 	}
 	_, user, _ := strings.Cut(r.Principal, ":")
-	b := &bill{d: d, account: a, rules: rules, user: user, clientID: r.ClientID}
-	r.bill = b
+	b := &quotaUsage{d: d, account: a, rules: rules, user: user, clientID: r.ClientID}
+	r.quotaUsage = b
 	reply := api.Handle(ctx, d, r)
 
 	wait := b.charge(quota.RequestTime, 100*d.Now().Sub(r.Received).Seconds())
@@ -122,8 +122,8 @@ func isExempt(d *Deps, r *Request) bool {
 	return access.May(acl.ClusterAction, acl.Cluster())
 }
 
-// bill is what one request costs its client. The nil bill, of a request without quotas, limits nothing.
-type bill struct {
+// quotaUsage is what one request costs its client. The nil bill, of a request without quotas, limits nothing.
+type quotaUsage struct {
 	d              *Deps
 	account        *Account
 	rules          *quota.Rules
@@ -132,7 +132,7 @@ type bill struct {
 	fetches        bool          // refusesFetch has decided
 }
 
-func (b *bill) share(kind quota.Kind) quota.Share {
+func (b *quotaUsage) share(kind quota.Kind) quota.Share {
 	if b == nil {
 		return quota.Share{}
 	}
@@ -140,7 +140,7 @@ func (b *bill) share(kind quota.Kind) quota.Share {
 }
 
 // charge counts an amount, and returns how long the client should wait.
-func (b *bill) charge(kind quota.Kind, amount float64) time.Duration {
+func (b *quotaUsage) charge(kind quota.Kind, amount float64) time.Duration {
 	if b == nil {
 		return 0
 	}
@@ -148,7 +148,7 @@ func (b *bill) charge(kind quota.Kind, amount float64) time.Duration {
 }
 
 // now returns the beginning for chargeTime. Without quotas it does not read the clock.
-func (b *bill) now() (now time.Time) {
+func (b *quotaUsage) now() (now time.Time) {
 	if b != nil {
 		now = b.d.Now()
 	}
@@ -156,12 +156,12 @@ func (b *bill) now() (now time.Time) {
 }
 
 // chargeTime charges work that a Reply.Wait has done. The next request of the client pays for it.
-func (b *bill) chargeTime(since time.Time) {
+func (b *quotaUsage) chargeTime(since time.Time) {
 	b.charge(quota.RequestTime, 100*b.now().Sub(since).Seconds())
 }
 
 // throttle pauses the connection, and makes the response say so.
-func (b *bill) throttle(wait time.Duration) {
+func (b *quotaUsage) throttle(wait time.Duration) {
 	if wait > 0 {
 		b.wait = max(b.wait, wait)
 		b.account.pause(b.d.Now().Add(wait))
@@ -170,14 +170,14 @@ func (b *bill) throttle(wait time.Duration) {
 
 // Throttled returns how long the client must wait after this request, because it is over a quota. Call it when the reply is complete.
 func (r *Request) Throttled() time.Duration {
-	if r.bill == nil {
+	if r.quotaUsage == nil {
 		return 0
 	}
-	return r.bill.wait
+	return r.quotaUsage.wait
 }
 
 // stamp sets the throttle time of a response. It rounds up, so that a client that waits is within its quota afterwards.
-func (b *bill) stamp(reply Reply) Reply {
+func (b *quotaUsage) stamp(reply Reply) Reply {
 	if out, ok := reply.Response.(kmsg.SetThrottleResponse); ok && b.wait > 0 {
 		out.SetThrottle(int32((b.wait + time.Millisecond - 1).Milliseconds()))
 	}
@@ -185,7 +185,7 @@ func (b *bill) stamp(reply Reply) Reply {
 }
 
 // fetchBytes lowers the size of a fetch to what the quota allows in one sample of its window. So the pauses of a consumer stay short.
-func (b *bill) fetchBytes(wanted int) int {
+func (b *quotaUsage) fetchBytes(wanted int) int {
 	if s := b.share(quota.Fetch); s.Limited() {
 		return int(min(float64(wanted), s.Limit*b.d.Meters.Window().Size.Seconds()))
 	}
@@ -195,7 +195,7 @@ func (b *bill) fetchBytes(wanted int) int {
 // refusesFetch reports whether a fetch must stay empty, and then throttles the client. As in Kafka, a response has either records or a
 // throttle time. The fetch after the pause is never refused. Otherwise, of the consumers that share a quota, the one that is closest to the
 // broker would get all of it.
-func (b *bill) refusesFetch(received time.Time) bool {
+func (b *quotaUsage) refusesFetch(received time.Time) bool {
 	if b == nil {
 		return false
 	}

@@ -24,7 +24,7 @@ func admitsMutation(r *Request, partitions int) bool {
 	if partitions == 0 {
 		return true
 	}
-	b := r.bill
+	b := r.quotaUsage
 	knowsError, asked := map[kmsg.Key]int16{kmsg.CreateTopics: 6, kmsg.DeleteTopics: 5, kmsg.CreatePartitions: 3}[kmsg.Key(r.Key)]
 	if asked && r.Version < knowsError {
 		b.throttle(b.charge(quota.Mutations, float64(partitions)))
@@ -39,10 +39,10 @@ func admitsMutation(r *Request, partitions int) bool {
 
 // limitsMutations reports whether the client has a quota. Then it waits for recent metadata, on which the costs depend.
 func limitsMutations(ctx context.Context, r *Request) bool {
-	if !r.bill.share(quota.Mutations).Limited() {
+	if !r.quotaUsage.share(quota.Mutations).Limited() {
 		return false
 	}
-	r.bill.d.awaitRecent(ctx)
+	r.quotaUsage.d.awaitRecent(ctx)
 	return true
 }
 

@@ -52,7 +52,7 @@ type Broker struct {
 	Shares      *leader.Leader
 	ShareStates *router.Router
 	Others      *peer.Brokers
-	Keeper      *uploader.Keeper
+	Keeper      *uploader.Uploader
 	Reader      *reader.Reader
 	Facts       func(sees func(topic string) bool) status.Facts // what the broker knows without a request
 	Mirrors     func(sees func(topic string) bool) []mirror.Condition

@@ -24,8 +24,8 @@ import (
 var ErrIncomplete = errors.New("all else is back, and this cluster only reads the bucket: repair them and run the command again with --replace, " +
 	"or go on without them with `blumfeld recover --tier URL --take-over`")
 
-// comeback is the bucket's part in a rebuild. It is nil without a bucket.
-type comeback struct {
+// tierRestore is the bucket's part in a rebuild. It is nil without a bucket.
+type tierRestore struct {
 	*stopped
 	out     io.Writer
 	cluster catalog.Cluster
@@ -43,7 +43,7 @@ type comeback struct {
 }
 
 // findCluster chooses the cluster in the bucket, and changes nothing.
-func (n *stopped) findCluster(ctx context.Context, file *metadata.Image, out io.Writer) (_ *comeback, err error) {
+func (n *stopped) findCluster(ctx context.Context, file *metadata.Image, out io.Writer) (_ *tierRestore, err error) {
 	if n.Bucket == nil {
 		if n.Files.TakeOver || n.Files.Cluster != "" {
 			return nil, errors.New("--take-over and --from-cluster need --tier")
@@ -59,7 +59,7 @@ func (n *stopped) findCluster(ctx context.Context, file *metadata.Image, out io.
 			return nil, err
 		}
 	}
-	c := &comeback{stopped: n, out: out, file: file, saved: contents{image: new(metadata.Image)}}
+	c := &tierRestore{stopped: n, out: out, file: file, saved: contents{image: new(metadata.Image)}}
 	var exists bool
 	if c.cluster, exists, err = n.ownCluster(ctx, id); err != nil {
 		return nil, err
@@ -130,7 +130,7 @@ func clock(ms int64) string {
 }
 
 // read takes the bucket over if the user wants that, and then reads it. The manifests come last, so that they cover the most offsets.
-func (c *comeback) read(ctx context.Context) (err error) {
+func (c *tierRestore) read(ctx context.Context) (err error) {
 	if c.Files.TakeOver {
 		c.owner, err = c.cluster.TakeOver(ctx)
 	} else {
@@ -174,7 +174,7 @@ func (c *comeback) read(ctx context.Context) (err error) {
 }
 
 // known returns the newer pointer of the snapshot and the backup. That of a cluster which only reads says nothing about the bucket.
-func (c *comeback) known(e metadata.Edition, n int32) tier.Pointer {
+func (c *tierRestore) known(e metadata.Edition, n int32) tier.Pointer {
 	p := c.saved.image.TierIn(e, n)
 	if c.file != nil && !c.file.TierOwner().ReadOnly {
 		if q := c.file.TierIn(e, n); cmp.Or(q.Stamp.Compare(p.Stamp), cmp.Compare(q.Start, p.Start)) > 0 {
@@ -185,7 +185,7 @@ func (c *comeback) known(e metadata.Edition, n int32) tier.Pointer {
 }
 
 // fill fills the store from the snapshot, or else with the command's own function. From then on, a broker refuses an unfinished rebuild.
-func (c *comeback) fill(ctx context.Context, own func(context.Context, *stopped) error) error {
+func (c *tierRestore) fill(ctx context.Context, own func(context.Context, *stopped) error) error {
 	if err := c.dirs.CheckClusterID(c.cluster.ID, true); err != nil {
 		return err
 	}
@@ -216,19 +216,19 @@ func (c *comeback) fill(ctx context.Context, own func(context.Context, *stopped)
 }
 
 // part returns the topic of a snapshot, unless this belongs to an earlier one.
-func (c *comeback) part(s *catalog.Snapshot) (*metadata.Topic, bool) {
+func (c *tierRestore) part(s *catalog.Snapshot) (*metadata.Topic, bool) {
 	t, ok := c.controller.Image().Topic(s.Topic)
 	return t, ok && metadata.FormatID(t.ID) == s.TopicID && s.Partition >= 0 && int(s.Partition) < len(t.Partitions)
 }
 
 // current reports whether a snapshot of a partition belongs to a topic that was not deleted later.
-func (c *comeback) current(s *catalog.Snapshot) bool {
+func (c *tierRestore) current(s *catalog.Snapshot) bool {
 	t, ok := c.saved.image.Topic(s.Topic)
 	return ok && metadata.FormatID(t.ID) == s.TopicID || c.snapshot == nil || s.Time >= c.snapshot.Time
 }
 
 // bringSchemas must run before the logs are read.
-func (c *comeback) bringSchemas(ctx context.Context) error {
+func (c *tierRestore) bringSchemas(ctx context.Context) error {
 	c.alone = c.Values.HasRole("broker") && len(c.Members) == 0 && !c.WasInCluster && (c.file == nil || len(c.otherBrokers()) == 0)
 	for _, s := range c.parts {
 		if id, ok := metadata.ParseID(s.TopicID); ok && s.Topic == metadata.SchemasTopic && c.current(s) {
@@ -252,7 +252,7 @@ func (n *stopped) write(ctx context.Context, ops ...store.Op) error {
 }
 
 // settle stores the owner. After damage the user decides again, because an owner deletes what no manifest names.
-func (c *comeback) settle(ctx context.Context) error {
+func (c *tierRestore) settle(ctx context.Context) error {
 	c.owner.ReadOnly = c.owner.ReadOnly || len(c.damaged) > 0
 	ops := []store.Op{metadata.SetTierOwner(c.owner)}
 	if c.saved.lineage != "" { // a backup can be older than the tier
@@ -265,7 +265,7 @@ func (c *comeback) settle(ctx context.Context) error {
 	return c.write(ctx, ops...)
 }
 
-func (c *comeback) report(f *findings) error {
+func (c *tierRestore) report(f *findings) error {
 	var empty []string
 	image := c.controller.Image()
 	for t := range image.Topics() {

@@ -20,7 +20,7 @@ import (
 )
 
 // bringOffsets adds the committed offsets and share states of the bucket to the logs of a broker that is alone.
-func (c *comeback) bringOffsets(ctx context.Context, f *findings, waits bool) error {
+func (c *tierRestore) bringOffsets(ctx context.Context, f *findings, waits bool) error {
 	if err := rollback.SkipProducers(ctx, c.store, c.controller.Image(), c.Now()); err != nil || !c.alone {
 		return err
 	}

@@ -37,7 +37,7 @@ func dropTopic(ctx context.Context, c *controller.Controller, t *metadata.Topic)
 }
 
 // lastSeen returns the latest time at which a topic is known to have existed.
-func (c *comeback) lastSeen(id [16]byte) (ms int64) {
+func (c *tierRestore) lastSeen(id [16]byte) (ms int64) {
 	if _, ok := c.saved.image.TopicByID(id); ok {
 		ms = c.snapshot.Time
 	}
@@ -48,7 +48,7 @@ func (c *comeback) lastSeen(id [16]byte) (ms int64) {
 }
 
 // bringTopics makes the topics of the metadata those of the bucket. As in chooseTopics, one that has logs here always stays.
-func (c *comeback) bringTopics(ctx context.Context, f *findings) error {
+func (c *tierRestore) bringTopics(ctx context.Context, f *findings) error {
 	logs := make(map[string][16]byte)
 	for ref := range f.epochs {
 		logs[ref.Name] = ref.ID
@@ -85,7 +85,7 @@ func (c *comeback) bringTopics(ctx context.Context, f *findings) error {
 }
 
 // bringTopic adds a topic that only the bucket has. Of two with one name, the later one wins.
-func (c *comeback) bringTopic(ctx context.Context, found catalog.Topic, logs map[string][16]byte) error {
+func (c *tierRestore) bringTopic(ctx context.Context, found catalog.Topic, logs map[string][16]byte) error {
 	image := c.controller.Image()
 	if _, ok := image.TopicByID(found.ID); ok || found.Deleted || len(found.Partitions) == 0 {
 		c.damaged = append(c.damaged, found.Damaged...)
@@ -113,7 +113,7 @@ func (c *comeback) bringTopic(ctx context.Context, found catalog.Topic, logs map
 	return err
 }
 
-func (c *comeback) addTopic(ctx context.Context, name string, id [16]byte, partitions int, configs map[string]string) error {
+func (c *tierRestore) addTopic(ctx context.Context, name string, id [16]byte, partitions int, configs map[string]string) error {
 	epochs := make([]int32, min(max(partitions, 1), metadata.MaxPartitionsPerTopic))
 	results, rev := c.controller.AdoptTopics(ctx, []controller.AdoptedTopic{{Name: name, ID: id, Configs: configs, LeaderEpochs: epochs}})
 	_, err := c.controller.WaitRevision(ctx, rev)
@@ -121,7 +121,7 @@ func (c *comeback) addTopic(ctx context.Context, name string, id [16]byte, parti
 }
 
 // rewrite returns the writes that give a topic its partitions, pointers and configuration.
-func (c *comeback) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
+func (c *tierRestore) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
 	image, found, epochs, me := c.controller.Image(), c.topics[t.ID], f.epochs[refOf(&t)], []int32{settings.NodeID(c.Values)}
 	count := max(len(t.Partitions), len(epochs))
 	for n, p := range found.Partitions {
@@ -177,7 +177,7 @@ func (c *comeback) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
 }
 
 // configure returns the configuration of a topic with objects. Neither an old backup nor the defaults of a new machine shorten its retention.
-func (c *comeback) configure(t *metadata.Topic) map[string]string {
+func (c *tierRestore) configure(t *metadata.Topic) map[string]string {
 	image := c.controller.Image()
 	v := c.Values.With(image.BrokerConfigs(fmt.Sprint(settings.NodeID(c.Values))), image.BrokerConfigs(""))
 	saved, inSnapshot := c.saved.image.TopicByID(t.ID)
@@ -211,7 +211,7 @@ func (c *comeback) configure(t *metadata.Topic) map[string]string {
 }
 
 // createLogs gives a new machine empty logs. Otherwise its start would report a loss, and a cluster from properties would elect no leaders.
-func (c *comeback) createLogs(logs logDirs) error {
+func (c *tierRestore) createLogs(logs logDirs) error {
 	for t := range c.controller.Image().Topics() {
 		for n := range t.Partitions {
 			if _, err := c.logOf(logs, t, int32(n)); err != nil {
@@ -225,7 +225,7 @@ func (c *comeback) createLogs(logs logDirs) error {
 type logDirs map[logstore.FoundLog]*logstore.Dir
 
 // logOf opens or creates a log.
-func (c *comeback) logOf(logs logDirs, t *metadata.Topic, n int32) (*logstore.Log, error) {
+func (c *tierRestore) logOf(logs logDirs, t *metadata.Topic, n int32) (*logstore.Log, error) {
 	key := logstore.FoundLog{Topic: t.Name, Partition: n, TopicID: t.ID}
 	if logs[key] == nil {
 		logs[key] = c.dirs.All[len(logs)%len(c.dirs.All)]

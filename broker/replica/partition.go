@@ -20,7 +20,7 @@ import (
 // Partition is this broker's replica of one partition: its log, its role and, on a leader, the progress of the other
 // replicas. All methods are safe for concurrent use.
 type Partition struct {
-	*surroundings
+	*topicShared
 	history int64
 	id      int32
 	minISR  int32 // min.insync.replicas, guarded by mu; see metadata.PartitionState.MinInsync for the value that applies
@@ -60,8 +60,8 @@ type Partition struct {
 // Trail returns the memory of when clients have written to this replica.
 func (p *Partition) Trail() *writetimes.Trail { return &p.trail }
 
-// surroundings is what the partitions of a topic share.
-type surroundings struct {
+// topicShared is what the partitions of a topic share.
+type topicShared struct {
 	topic   string
 	nodeID  int32
 	unknown *metadata.PartitionState // the state before the first Apply
@@ -77,9 +77,9 @@ type surroundings struct {
 // defaultMaxLag is the default of replica.lag.time.max.ms.
 const defaultMaxLag = 30 * time.Second
 
-func (s *Set) surroundingsOf(topic string) *surroundings {
+func (s *Set) surroundingsOf(topic string) *topicShared {
 	o := s.opts
-	shared := &surroundings{
+	shared := &topicShared{
 		topic: topic, nodeID: o.NodeID, unknown: &s.unknown, maxLag: defaultMaxLag, now: time.Now, contact: o.Contact, changes: &s.changes,
 		remote: o.Remote,
 	}
@@ -95,8 +95,8 @@ func (s *Set) surroundingsOf(topic string) *surroundings {
 	return shared
 }
 
-func (s *surroundings) newPartition(id int32, log *logstore.Log, minISR int32) *Partition {
-	p := &Partition{surroundings: s, id: id, minISR: minISR, state: s.unknown}
+func (s *topicShared) newPartition(id int32, log *logstore.Log, minISR int32) *Partition {
+	p := &Partition{topicShared: s, id: id, minISR: minISR, state: s.unknown}
 	p.log.Store(log)
 	return p
 }

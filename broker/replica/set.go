@@ -97,7 +97,7 @@ type topicPartition struct {
 
 // hostedTopic holds the partitions of one topic.
 type hostedTopic struct {
-	*surroundings
+	*topicShared
 	id         TopicID
 	topic      *metadata.Topic // the topic as it was last applied
 	partitions []*Partition    // by number; nil if the partition is not on this broker, or its log could not be opened

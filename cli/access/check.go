@@ -11,7 +11,7 @@ import (
 	"blumfeld/security/acl"
 )
 
-type verdict struct {
+type checkResult struct {
 	Allowed bool     `json:"allowed"`
 	Rule    string   `json:"rule"`
 	ACL     *rule    `json:"acl"`
@@ -60,7 +60,7 @@ func checkACL(c *call.Call) *cobra.Command {
 }
 
 func printVerdict(c *call.Call, v admin.Verdict) error {
-	shown := verdict{Allowed: v.Allowed, Rule: v.Rule, Unless: append([]string{}, v.Unless...)}
+	shown := checkResult{Allowed: v.Allowed, Rule: v.Rule, Unless: append([]string{}, v.Unless...)}
 	if b := v.ACL; b != nil {
 		shown.ACL = new(showACL(*b))
 		shown.Rule = fmt.Sprintf("the ACL %s %s %s %s from %s", b.Principal, shown.ACL.Permission, shown.ACL.Operation, resourceWord(*b), b.Host)

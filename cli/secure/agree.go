@@ -55,10 +55,10 @@ func (s *Site) tryToAgree(ctx context.Context, st store.Store, ask func(context.
 	if err != nil {
 		return false, err
 	}
-	logsIn := func(g gift) bool { return metadata.HasPassword(user.Value, sasl.SHA512, g.Password) }
+	logsIn := func(g joinSecrets) bool { return metadata.HasPassword(user.Value, sasl.SHA512, g.Password) }
 	own := s.own()
 	if own.Tentative || !s.newAdmin && !logsIn(own) {
-		var others []gift
+		var others []joinSecrets
 		answers := ask(ctx)
 		for _, data := range answers {
 			if g, err := parseGift(data); err == nil && (!g.Tentative || bytes.Equal(g.hash(), chosen.Value)) {
@@ -73,7 +73,7 @@ func (s *Site) tryToAgree(ctx context.Context, st store.Store, ask func(context.
 			return false, errUnheard
 		}
 		if own.Tentative && len(others) > 0 {
-			if err := s.adopt(gift{Authority: others[0].Authority, Password: own.Password}); err != nil {
+			if err := s.adopt(joinSecrets{Authority: others[0].Authority, Password: own.Password}); err != nil {
 				return false, err
 			}
 		}
@@ -99,7 +99,7 @@ func (s *Site) tryToAgree(ctx context.Context, st store.Store, ask func(context.
 	return ok, err
 }
 
-func (g gift) hash() []byte {
+func (g joinSecrets) hash() []byte {
 	sum := sha256.Sum256([]byte(g.Authority))
 	return sum[:]
 }

@@ -23,7 +23,7 @@ func testAgree(t *testing.T) {
 		return func(context.Context) [][]byte {
 			gifts := [][]byte{[]byte("{}")}
 			for _, s := range sites {
-				g, err := s.gift()
+				g, err := s.joinSecrets()
 				check(err)
 				gifts = append(gifts, g)
 			}
@@ -37,7 +37,7 @@ func testAgree(t *testing.T) {
 		}
 		return open(t, config.Properties{"log.dirs": s.dir})
 	}
-	want := func(what string, g gift, sites ...*Site) {
+	want := func(what string, g joinSecrets, sites ...*Site) {
 		t.Helper()
 		g.Tentative = false
 		for i, s := range sites {
@@ -89,7 +89,7 @@ func testAgree(t *testing.T) {
 	want("a lost authority", first, b)
 
 	b = restart(b, javaFile)
-	reset := gift{Authority: first.Authority, Password: b.password}
+	reset := joinSecrets{Authority: first.Authority, Password: b.password}
 	check(b.agree(ctx, st, from(a)))
 	check(a.agree(ctx, st, from(old, b)))
 	want("a new password", reset, a, b)

@@ -17,7 +17,12 @@ var (
 		"blumfeld/internal/tier/keeper":     "blumfeld/internal/tier/uploader",
 		"blumfeld/internal/verdict":         "blumfeld/internal/status",
 	}
-	renamedTypes = map[string]string{}
+	renamedTypes = map[string]string{
+		"blumfeld/broker/internal/trail.Mark":  "WriteTime",
+		"blumfeld/internal/doctor.Mark":        "WriteTime",
+		"blumfeld/internal/sickness.Dismissal": "DisconnectScope",
+		"blumfeld/internal/tier/keeper.Keeper": "Uploader",
+	}
 )
 
 // movedTo returns today's full name of a type.

@@ -12,12 +12,12 @@ import (
 
 // leadership notices changes of the leader. It exists only with several voters.
 type leadership struct {
-	current atomic.Pointer[reign]
+	current atomic.Pointer[leaderPeriod]
 	polled  chan struct{} // steer shares the ticker of followLeader: waking an idle process costs more than all that they do
 }
 
-// reign is the time from one change of the leader to the next. A time without a leader is also a reign.
-type reign struct {
+// leaderPeriod is the time from one change of the leader to the next. A time without a leader is also a reign.
+type leaderPeriod struct {
 	context.Context // ends when the reign ends
 	end             context.CancelFunc
 }
@@ -28,9 +28,9 @@ func newLeadership() *leadership {
 	return l
 }
 
-func newReign() *reign {
+func newReign() *leaderPeriod {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &reign{ctx, cancel}
+	return &leaderPeriod{ctx, cancel}
 }
 
 // Leading reports whether this member is the leader. If the leader is cut off from the other voters, it notices this only after

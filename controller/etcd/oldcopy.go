@@ -28,13 +28,13 @@ var errOldCopy = errors.New("the metadata of this voter is an old copy")
 // other voters.
 const voteWaitElections = 10
 
-// verdict says what happens to a raft message.
-type verdict int
+// messageAction says what happens to a raft message.
+type messageAction int
 
 const (
-	deliver verdict = iota
-	drop            // raft repeats lost messages
-	oldCopy         // the message proves errOldCopy
+	deliver messageAction = iota
+	drop                  // raft repeats lost messages
+	oldCopy               // the message proves errOldCopy
 )
 
 // logEnd is the last entry of a raft log.
@@ -44,19 +44,19 @@ func (e logEnd) compare(other logEnd) int {
 	return cmp.Or(cmp.Compare(e.term, other.term), cmp.Compare(e.index, other.index))
 }
 
-// probation judges the messages to a member that starts with files, because these files can be an old copy.
-type probation struct {
-	term       uint64            // of the member, before the first message
-	others     int               // members with a vote
-	candidates map[uint64]logEnd // by member id; the log of the member is not better than this
-	reign      uint64            // the term of the newest leader that has reached the member; 0: none
+// staleDiskCheck judges the messages to a member that starts with files, because these files can be an old copy.
+type staleDiskCheck struct {
+	term         uint64            // of the member, before the first message
+	others       int               // members with a vote
+	candidates   map[uint64]logEnd // by member id; the log of the member is not better than this
+	leaderPeriod uint64            // the term of the newest leader that has reached the member; 0: none
 }
 
 // judge gets the end of the member's log. `patient` is false once the member has waited long enough for silent voters.
-func (p *probation) judge(m *raftpb.Message, own logEnd, patient bool) verdict {
-	led := p.reign > 0
+func (p *staleDiskCheck) judge(m *raftpb.Message, own logEnd, patient bool) messageAction {
+	led := p.leaderPeriod > 0
 	// With an entry of a leader that has accepted it, the member has all entries that earlier leaders have committed.
-	careful := patient && (!led || own.term < p.reign)
+	careful := patient && (!led || own.term < p.leaderPeriod)
 	switch m.GetType() {
 	case raftpb.MsgHeartbeat:
 		// The commit index of a heartbeat is at most the index that this member has acknowledged in the term of the heartbeat. A
@@ -65,10 +65,10 @@ func (p *probation) judge(m *raftpb.Message, own logEnd, patient bool) verdict {
 			return oldCopy
 		}
 		if m.GetTerm() >= p.term {
-			p.reign = max(p.reign, m.GetTerm())
+			p.leaderPeriod = max(p.leaderPeriod, m.GetTerm())
 		}
 	case raftpb.MsgSnap:
-		p.reign = max(p.reign, m.GetTerm()) // the snapshot replaces the log
+		p.leaderPeriod = max(p.leaderPeriod, m.GetTerm()) // the snapshot replaces the log
 	case raftpb.MsgApp:
 		if !led {
 			return drop // the first heartbeat must show only the acknowledgements of earlier processes
@@ -89,7 +89,7 @@ func (p *probation) judge(m *raftpb.Message, own logEnd, patient bool) verdict {
 }
 
 // isBest notes that the log of a member is not better than `end`. It reports whether this is known of all other members.
-func (p *probation) isBest(member uint64, end logEnd) bool {
+func (p *staleDiskCheck) isBest(member uint64, end logEnd) bool {
 	p.candidates[member] = end
 	for _, other := range p.candidates {
 		if other.compare(end) > 0 {
@@ -109,9 +109,9 @@ type copyGuard struct {
 
 	passed atomic.Bool
 
-	mu        sync.Mutex
-	probation *probation // nil before the first message
-	old       bool
+	mu             sync.Mutex
+	staleDiskCheck *staleDiskCheck // nil before the first message
+	old            bool
 }
 
 // guardCopy puts a copyGuard into a server that has not started yet. The guard works only for peers that are added later, so the
@@ -144,13 +144,13 @@ func (g *copyGuard) admits(m *raftpb.Message) bool {
 	if g.old || g.passed.Load() {
 		return !g.old
 	}
-	if g.probation == nil {
-		g.probation = &probation{term: term, others: len(votingMembers(g.EtcdServer)) - 1, candidates: make(map[uint64]logEnd)}
+	if g.staleDiskCheck == nil {
+		g.staleDiskCheck = &staleDiskCheck{term: term, others: len(votingMembers(g.EtcdServer)) - 1, candidates: make(map[uint64]logEnd)}
 	}
 	var own logEnd
 	own.index, _ = g.entries.LastIndex()
 	own.term, _ = g.entries.Term(own.index) // 0 if a snapshot has just replaced the entry
-	v := g.probation.judge(m, own, time.Now().Before(g.patience))
+	v := g.staleDiskCheck.judge(m, own, time.Now().Before(g.patience))
 	if g.old = v == oldCopy; g.old {
 		g.found()
 	}

@@ -14,7 +14,7 @@ import (
 // copier makes the uploads of a partition in one leader epoch, and checks what they wait for.
 type copier struct {
 	p         *process
-	keeper    *uploader.Keeper
+	keeper    *uploader.Uploader
 	partition *replica.Partition
 	place     place
 	epoch     int32

@@ -74,7 +74,7 @@ func TestJudge(t *testing.T) {
 	at := func(host string) change { return with(func(s *Sign) { s.Client.Host = host }) }
 	spare := func(topics ...string) change { return who(func(m *gh.Member) { m.Topics, m.Partitions = topics, nil }) }
 	second := func(l Log) change { return func(f *Facts) { l.Partition = 1; f.Reports[1].Logs["orders"][1] = l } }
-	busy := log(Log{Stable: 9000, End: 9000, Written: 9000, Marks: []Mark{{ago(200), 5000}, {ago(3), 8940}}})
+	busy := log(Log{Stable: 9000, End: 9000, Written: 9000, Marks: []WriteTime{{ago(200), 5000}, {ago(3), 8940}}})
 	java := with(func(s *Sign) { s.Client.Software = "apache-kafka-java" })
 	misses, seeks := sign(0, Misses, "prices", 0, 1, 12, 9), sign(0, SeeksGroup, "g", 0, 1, 12, 12)
 	idle, arrives := sign(0, Directed, "L", OtherAddress, 3, 600, 1), sign(0, Arrives, "L", 0, 1, 19, 19)
@@ -108,11 +108,11 @@ func TestJudge(t *testing.T) {
 		{"a long batch", "stuck_consumer?", []change{member(900, 5, 30)}},
 		{"stuck", "!stuck_consumer?", []change{member(900, 5, 400)}},
 		{"a sink that commits hourly", "stuck_consumer?", []change{member(900, 5, 400), who(func(m *gh.Member) { m.ClientID = "connector-consumer-s3-0" })}},
-		{"a marker, then an open transaction", "", []change{member(900, 5, 400), log(Log{Stable: 6, End: 9, Written: 9, Marks: []Mark{{ago(500), 0}}})}},
-		{"perhaps aborted, then an open transaction", "stuck_consumer?", []change{member(900, 2, 400), log(Log{Stable: 6, End: 9, Written: 9, Marks: []Mark{{ago(500), 0}}})}},
+		{"a marker, then an open transaction", "", []change{member(900, 5, 400), log(Log{Stable: 6, End: 9, Written: 9, Marks: []WriteTime{{ago(500), 0}}})}},
+		{"perhaps aborted, then an open transaction", "stuck_consumer?", []change{member(900, 2, 400), log(Log{Stable: 6, End: 9, Written: 9, Marks: []WriteTime{{ago(500), 0}}})}},
 		{"just assigned", "", []change{member(8, 5, 400)}},
-		{"the first record for long", "", []change{member(900, 5, 400), log(Log{Stable: 9, End: 9, Written: 9, Marks: []Mark{{ago(500), 0}, {ago(2), 5}}})}},
-		{"only markers", "", []change{member(900, 5, 400), log(Log{Stable: 7, End: 7, Written: 5, Marks: []Mark{{ago(500), 0}}})}},
+		{"the first record for long", "", []change{member(900, 5, 400), log(Log{Stable: 9, End: 9, Written: 9, Marks: []WriteTime{{ago(500), 0}, {ago(2), 5}}})}},
+		{"only markers", "", []change{member(900, 5, 400), log(Log{Stable: 7, End: 7, Written: 5, Marks: []WriteTime{{ago(500), 0}}})}},
 		{"overtaken", "!overtaken_offsets", []change{member(900, 2, 400), log(Log{Start: 9, Stable: 9, End: 9})}},
 		{"its fetches are hidden", "overtaken_offsets", []change{member(900, 2, 400), log(Log{Start: 9, Stable: 9, End: 9}), func(f *Facts) { f.Reports[0].OnlyOwn = true }}},
 		{"begins at 0", "", []change{sign(1, Overtaken, "orders", 0, 1, 5, 5)}},
@@ -164,16 +164,16 @@ func TestJudge(t *testing.T) {
 		{"long, but at work", "blocking_transaction", []change{open, waits, sign(1, Transacts, "t", 0, 1, 30, 1)}},
 		{"a few one-shots", "", []change{sign(0, WritesOnce, "orders", 0, 12, 30, 1)}},
 		{"many, on two brokers", "short_lived_producers?", []change{sign(0, WritesOnce, "orders", 0, 12, 30, 1), sign(1, WritesOnce, "orders", 0, 12, 30, 1)}},
-		{"one burst", "", []change{log(Log{Stable: 5000, End: 5000, Written: 5000, Marks: []Mark{{ago(9), 0}}})}},
-		{"even, with a new leader", "", []change{busy, second(Log{Stable: 9000, End: 9000, Written: 9000, Marks: []Mark{{ago(10), 8800}}})}},
-		{"hot beside a trickle", "hot_partition", []change{busy, second(Log{Stable: 9000, End: 9000, Written: 9000, Marks: []Mark{{ago(0), 8999}}})}},
-		{"hot", "hot_partition", []change{log(Log{Stable: 5000, End: 5000, Written: 5000, Marks: []Mark{{ago(9), 0}, {ago(3), 3000}}})}},
+		{"one burst", "", []change{log(Log{Stable: 5000, End: 5000, Written: 5000, Marks: []WriteTime{{ago(9), 0}}})}},
+		{"even, with a new leader", "", []change{busy, second(Log{Stable: 9000, End: 9000, Written: 9000, Marks: []WriteTime{{ago(10), 8800}}})}},
+		{"hot beside a trickle", "hot_partition", []change{busy, second(Log{Stable: 9000, End: 9000, Written: 9000, Marks: []WriteTime{{ago(0), 8999}}})}},
+		{"hot", "hot_partition", []change{log(Log{Stable: 5000, End: 5000, Written: 5000, Marks: []WriteTime{{ago(9), 0}, {ago(3), 3000}}})}},
 	} {
 		f := Facts{
 			Since: DefaultSince, Topics: []*admin.Topic{{Name: "orders", Partitions: []*admin.Partition{{Topic: "orders"}, {Topic: "orders", ID: 1}}}},
 			Reports: []Report{
 				{Now: then(0), Groups: []Group{{Group: gh.Group{ID: "g", Type: "classic"}}}},
-				{Node: 1, Now: then(3600), Logs: map[string][]Log{"orders": {{Stable: 10, End: 10, Written: 10, Marks: []Mark{{ago(900), 0}}}, {Partition: 1}}}},
+				{Node: 1, Now: then(3600), Logs: map[string][]Log{"orders": {{Stable: 10, End: 10, Written: 10, Marks: []WriteTime{{ago(900), 0}}}, {Partition: 1}}}},
 			},
 		}
 		for _, change := range c.changes {

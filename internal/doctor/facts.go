@@ -55,13 +55,13 @@ type Commit struct {
 // Log is a partition at its leader.
 type Log struct {
 	Partition          int32
-	Start, Stable, End int64  `json:",omitempty"`
-	Written            int64  `json:",omitempty"` // End without the markers of transactions; 0 without Marks
-	Marks              []Mark `json:",omitempty"` // the oldest first
+	Start, Stable, End int64       `json:",omitempty"`
+	Written            int64       `json:",omitempty"` // End without the markers of transactions; 0 without Marks
+	Marks              []WriteTime `json:",omitempty"` // the oldest first
 }
 
-// Mark says when a record was written. All records after the last mark came within MarkEvery.
-type Mark struct {
+// WriteTime says when a record was written. All records after the last mark came within MarkEvery.
+type WriteTime struct {
 	At     Moment
 	Offset int64
 }

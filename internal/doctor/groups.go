@@ -196,7 +196,7 @@ func (l Log) waiting(offset int64, from Moment) (int64, Moment) {
 		return l.Stable - offset - 1, from // the last one can be a marker
 	}
 	written := l.Marks[len(l.Marks)-1].At + MarkEvery
-	if i := slices.IndexFunc(l.Marks, func(m Mark) bool { return m.Offset >= offset }); i >= 0 {
+	if i := slices.IndexFunc(l.Marks, func(m WriteTime) bool { return m.Offset >= offset }); i >= 0 {
 		written = l.Marks[i].At
 	}
 	if l.Stable < l.Written {

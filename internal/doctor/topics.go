@@ -180,7 +180,7 @@ func (j *judge) hotPartitions() {
 		var since Moment
 		logs := j.logsOf(t.Name)
 		for _, l := range logs {
-			if i := slices.IndexFunc(l.Marks, func(m Mark) bool { return j.recent(m.At) }); i >= 0 {
+			if i := slices.IndexFunc(l.Marks, func(m WriteTime) bool { return j.recent(m.At) }); i >= 0 {
 				n := l.Written - l.Marks[i].Offset
 				if all += n; n > most && i < len(l.Marks)-1 { // producers send one burst to one partition on purpose
 					hot, most, since = l, n, l.Marks[i].At

@@ -22,8 +22,8 @@ var ErrStartAgain = errors.New("the metadata has gone back to an older state: th
 // markPause is the time from a mark to the next look, and from a change to its mark.
 const markPause = 250 * time.Millisecond
 
-// Witness compares the store with what one broker has seen of it.
-type Witness struct {
+// Detector compares the store with what one broker has seen of it.
+type Detector struct {
 	NodeID     int32
 	Controller *controller.Controller
 	Store      store.Store
@@ -36,7 +36,7 @@ type Witness struct {
 }
 
 // Check makes the cluster await all brokers if the store has gone back. Call it before the broker claims its logs and registers.
-func (w *Witness) Check(ctx context.Context) error {
+func (w *Detector) Check(ctx context.Context) error {
 	seen := w.Inventory.Mark()
 	if seen == 0 {
 		return nil
@@ -77,14 +77,14 @@ func (w *Witness) Check(ctx context.Context) error {
 }
 
 // Apply ends the run of a registered broker when the cluster awaits its logs.
-func (w *Witness) Apply(image *metadata.Image) {
+func (w *Detector) Apply(image *metadata.Image) {
 	if me, _ := image.Broker(w.NodeID); me.Awaited() {
 		w.Fail(ErrStartAgain)
 	}
 }
 
 // Run raises the mark of a registered broker, and keeps the controller from following an older store, until ctx ends.
-func (w *Witness) Run(ctx context.Context) {
+func (w *Detector) Run(ctx context.Context) {
 	w.Controller.Guard(func(following context.Context, known int64) error {
 		_, err := w.compare(following, known)
 		return err
@@ -108,7 +108,7 @@ func (w *Witness) Run(ctx context.Context) {
 
 // giveWay keeps the syncs of a mark out of the failover that a change can begin. A broker that stops can take the store with it, so then
 // the mark cannot wait.
-func (w *Witness) giveWay(ctx context.Context) {
+func (w *Detector) giveWay(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, markPause)
 	defer cancel()
 	stops := func(b metadata.Broker) bool { return b.Leaving && !b.Fenced }
@@ -122,7 +122,7 @@ func (w *Witness) giveWay(ctx context.Context) {
 }
 
 // compare returns the mark of a store that has not gone back. The broker has seen the revision `known`.
-func (w *Witness) compare(ctx context.Context, known int64) (mark, error) {
+func (w *Detector) compare(ctx context.Context, known int64) (seenCounter, error) {
 	stored := w.stored.Load()
 	m, err := readMark(ctx, w.Store, w.NodeID)
 	if err != nil || m.read >= known && m.number >= stored {
@@ -133,7 +133,7 @@ func (w *Witness) compare(ctx context.Context, known int64) (mark, error) {
 	return m, ErrStartAgain
 }
 
-func (w *Witness) raise(ctx context.Context) error {
+func (w *Detector) raise(ctx context.Context) error {
 	m, err := w.compare(ctx, w.Controller.Image().Revision())
 	if err != nil {
 		return err
@@ -152,7 +152,7 @@ func (w *Witness) raise(ctx context.Context) error {
 }
 
 // save can fail on a full disk, which only leaves less evidence.
-func (w *Witness) save(number int64) {
+func (w *Detector) save(number int64) {
 	if err := w.Inventory.RaiseMark(number); err != nil {
 		w.Logger.Debug("cannot note how new the metadata is", "err", err)
 	}

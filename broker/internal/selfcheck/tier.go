@@ -29,13 +29,13 @@ const garbageStays = "Needless objects stay meanwhile."
 
 // Tier tells how the tiered storage of a broker is doing. The errors of the store are in the remedies, which need Describe on the cluster.
 type Tier struct {
-	Node    int32
-	Values  config.Values
-	Image   func() *metadata.Image
-	Prover  *identity.Prover
-	Keeper  *uploader.Keeper
-	Reader  *reader.Reader
-	Steward *snapshots.Steward
+	Node      int32
+	Values    config.Values
+	Image     func() *metadata.Image
+	Prover    *identity.Prover
+	Uploader  *uploader.Uploader
+	Reader    *reader.Reader
+	Snapshots *snapshots.Manager
 }
 
 // Describe is the handler of rpc.DescribeTier.
@@ -74,7 +74,7 @@ func (t Tier) AddFindings(v *status.Verdict, sees Sees) {
 	}
 	t.checkUploads(v, sees)
 	t.checkReads(v, sees)
-	s := t.Steward.Status()
+	s := t.Snapshots.Status()
 	if s.Deleting {
 		failures{t.me(), s.Err, s.Failing}.report(v, "deletions in the bucket fail on", garbageStays)
 	} else if s.Err != nil {
@@ -112,7 +112,7 @@ func (f failures) report(v *status.Verdict, text, effect string) {
 }
 
 func (t Tier) checkUploads(v *status.Verdict, sees Sees) {
-	all := slices.DeleteFunc(t.Keeper.Status(), func(s uploader.Status) bool { return !sees(s.Topic) })
+	all := slices.DeleteFunc(t.Uploader.Status(), func(s uploader.Status) bool { return !sees(s.Topic) })
 	slices.SortFunc(all, func(a, b uploader.Status) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})

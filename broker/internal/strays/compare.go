@@ -20,21 +20,21 @@ const (
 	rebuiltGap = 50_000
 )
 
-// mark stands for a batch.
-type mark struct {
+// batchDigest stands for a batch.
+type batchDigest struct {
 	First, Last  int64
 	Epoch, Count int32
 	CRC          uint32
 }
 
-func markOf(b batch.Batch) mark {
-	return mark{b.BaseOffset(), b.LastOffset(), b.LeaderEpoch(), b.Count(), b.CRC()}
+func markOf(b batch.Batch) batchDigest {
+	return batchDigest{b.BaseOffset(), b.LastOffset(), b.LeaderEpoch(), b.Count(), b.CRC()}
 }
 
 type question struct {
 	Topic                  [16]byte
 	Partition, LeaderEpoch int32
-	Batches                []mark
+	Batches                []batchDigest
 	Ends                   bool // the stray has no further batch
 }
 
@@ -48,7 +48,7 @@ func whole(p metadata.PartitionState) bool {
 	return p.Leader != metadata.NoLeader && !p.Damaged && !p.Recovering && len(p.ISR) >= len(p.Replicas)-len(p.Adding)
 }
 
-func (k *Keeper) serveComparison(_ context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
+func (k *Manager) serveComparison(_ context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	var q question
 	if len(c.Args) > 200*maxBatches || json.Unmarshal(c.Args, &q) != nil || len(q.Batches) > maxBatches {
 		return nil, nil, fmt.Errorf("the call is not a list of at most %d batches", maxBatches)
@@ -101,7 +101,7 @@ func compare(log *logstore.Log, q question) (a answer, err error) {
 }
 
 // compacted reports whether a log had a batch before a cleaning. `own` is its first batch from there on.
-func compacted(log *logstore.Log, m mark, own batch.Batch) bool {
+func compacted(log *logstore.Log, m batchDigest, own batch.Batch) bool {
 	epoch, end, err := log.CertainEndForEpoch(m.Epoch)
 	thinned := own.LastOffset() == m.Last && own.LeaderEpoch() == m.Epoch && (own.Count() < m.Count || own.HasDeleteHorizon())
 	return err == nil && log.Config().Compact && epoch == m.Epoch && end > m.Last && (own.BaseOffset() > m.Last || thinned)

@@ -15,25 +15,25 @@ func TestCompare(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	at := func(offset int64, epoch int32) mark { return markOf(batch.Empty(offset, offset, epoch)) }
+	at := func(offset int64, epoch int32) batchDigest { return markOf(batch.Empty(offset, offset, epoch)) }
 	other := at(1, 1)
 	other.CRC++
 	for name, c := range map[string]struct {
-		stray   []mark
+		stray   []batchDigest
 		compact bool
 		epoch   int32
 		found   int
 		err     error
 	}{
-		"the same":                             {stray: []mark{at(0, 1), at(1, 1)}, found: 2},
-		"other records in the same epoch":      {stray: []mark{at(0, 1), other}, compact: true, found: 1},
-		"a hole":                               {stray: []mark{at(2, 1), at(3, 1)}},
-		"compacted":                            {stray: []mark{at(2, 1), at(3, 1)}, compact: true, found: 2},
-		"compacted where the epoch is unknown": {stray: []mark{at(4, 1)}, compact: true},
-		"another epoch":                        {stray: []mark{at(5, 1)}},
-		"not committed":                        {stray: []mark{at(6, 2)}, err: errLater},
-		"beyond the end":                       {stray: []mark{at(7, 2)}},
-		"restored metadata":                    {stray: []mark{at(0, 1)}, epoch: 100_001},
+		"the same":                             {stray: []batchDigest{at(0, 1), at(1, 1)}, found: 2},
+		"other records in the same epoch":      {stray: []batchDigest{at(0, 1), other}, compact: true, found: 1},
+		"a hole":                               {stray: []batchDigest{at(2, 1), at(3, 1)}},
+		"compacted":                            {stray: []batchDigest{at(2, 1), at(3, 1)}, compact: true, found: 2},
+		"compacted where the epoch is unknown": {stray: []batchDigest{at(4, 1)}, compact: true},
+		"another epoch":                        {stray: []batchDigest{at(5, 1)}},
+		"not committed":                        {stray: []batchDigest{at(6, 2)}, err: errLater},
+		"beyond the end":                       {stray: []batchDigest{at(7, 2)}},
+		"restored metadata":                    {stray: []batchDigest{at(0, 1)}, epoch: 100_001},
 	} {
 		d, err := logstore.OpenDir(vfs.NewMem(nil), "/logs", logstore.DirOptions{Manual: true})
 		must(err)
@@ -41,7 +41,7 @@ func TestCompare(t *testing.T) {
 		config.Compact = c.compact
 		log, err := d.Open("t", 0, [16]byte{1}, config)
 		must(err)
-		for _, m := range []mark{at(0, 1), at(1, 1), at(3, 1), at(5, 2), at(6, 2)} {
+		for _, m := range []batchDigest{at(0, 1), at(1, 1), at(3, 1), at(5, 2), at(6, 2)} {
 			must(log.AppendAsFollower(batch.Empty(m.First, m.Last, m.Epoch)))
 		}
 		log.SetHighWatermark(6)

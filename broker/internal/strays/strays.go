@@ -16,18 +16,18 @@ import (
 	"blumfeld/security/acl"
 )
 
-// Keeper looks after the strays of one broker.
-type Keeper struct {
-	NodeID  int32
-	Set     *replica.Set
-	Connect func(broker int32) *peer.Peer
-	Rate    func() int64              // the bytes that leaders may read for a proof, per second
-	Steward func() *snapshots.Steward // has the strays in the bucket
-	Logger  *slog.Logger
+// Manager looks after the strays of one broker.
+type Manager struct {
+	NodeID    int32
+	Set       *replica.Set
+	Connect   func(broker int32) *peer.Peer
+	Rate      func() int64              // the bytes that leaders may read for a proof, per second
+	Snapshots func() *snapshots.Manager // has the strays in the bucket
+	Logger    *slog.Logger
 }
 
 // Operations returns the handlers of the calls.
-func (k *Keeper) Operations() map[rpc.Op]rpc.Handler {
+func (k *Manager) Operations() map[rpc.Op]rpc.Handler {
 	return map[rpc.Op]rpc.Handler{rpc.ListStrays: k.list, rpc.DeleteStrays: k.delete, rpc.CompareStray: k.serveComparison}
 }
 
@@ -36,7 +36,7 @@ type stray struct {
 	dir *logstore.Dir
 }
 
-func (k *Keeper) find() (all []stray, _ error) {
+func (k *Manager) find() (all []stray, _ error) {
 	for _, d := range k.Set.Dirs() {
 		found, err := d.Strays()
 		if err != nil && d.Offline() == nil {
@@ -55,28 +55,28 @@ type listed struct {
 	delete func(context.Context) error
 }
 
-func (k *Keeper) describe(s stray) listed {
+func (k *Manager) describe(s stray) listed {
 	return listed{
 		status.Stray{Broker: k.NodeID, Dir: s.dir.Path(), Folder: s.Folder, Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes},
 		func(context.Context) error { return s.dir.DeleteStray(s.Folder) },
 	}
 }
 
-func (k *Keeper) describeAll() (all []listed, _ error) {
+func (k *Manager) describeAll() (all []listed, _ error) {
 	local, err := k.find()
 	for _, s := range local {
 		all = append(all, k.describe(s))
 	}
-	for _, s := range k.Steward().Strays() {
+	for _, s := range k.Snapshots().Strays() {
 		all = append(all, listed{ // the cluster id can begin with a dash, and then the folder would look like a flag
 			status.Stray{Broker: k.NodeID, Dir: "tier", Folder: "/" + string(s.Folder), Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes},
-			func(ctx context.Context) error { return k.Steward().DeleteStray(ctx, s) },
+			func(ctx context.Context) error { return k.Snapshots().DeleteStray(ctx, s) },
 		})
 	}
 	return all, err
 }
 
-func (k *Keeper) list(context.Context, rpc.Call, rpc.Rights) (any, []byte, error) {
+func (k *Manager) list(context.Context, rpc.Call, rpc.Rights) (any, []byte, error) {
 	all, err := k.describeAll()
 	var out status.StrayList
 	for _, s := range all {
@@ -86,7 +86,7 @@ func (k *Keeper) list(context.Context, rpc.Call, rpc.Rights) (any, []byte, error
 }
 
 // delete returns the strays that it has deleted. The caller's names only select among the broker's own, so they never become paths.
-func (k *Keeper) delete(ctx context.Context, c rpc.Call, rights rpc.Rights) (any, []byte, error) {
+func (k *Manager) delete(ctx context.Context, c rpc.Call, rights rpc.Rights) (any, []byte, error) {
 	var folders []string
 	if err := json.Unmarshal(c.Args, &folders); err != nil {
 		return nil, nil, err
@@ -113,7 +113,7 @@ func (k *Keeper) delete(ctx context.Context, c rpc.Call, rights rpc.Rights) (any
 	return out, nil, nil
 }
 
-func (k *Keeper) remove(ctx context.Context, s listed, why string) bool {
+func (k *Manager) remove(ctx context.Context, s listed, why string) bool {
 	err := s.delete(ctx)
 	if err != nil {
 		k.Logger.Error("cannot delete a stray folder", "dir", s.Dir, "folder", s.Folder, "err", err)

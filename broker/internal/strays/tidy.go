@@ -23,7 +23,7 @@ var (
 // each is deleted or must stay.
 //
 // Deviation: Kafka keeps all strays for ever.
-func (k *Keeper) Tidy(ctx context.Context, start *metadata.Image) {
+func (k *Manager) Tidy(ctx context.Context, start *metadata.Image) {
 	pauses := backoff.Backoff{Min: time.Second, Max: 5 * time.Minute}
 	if !slices.ContainsFunc(start.Brokers(), func(b metadata.Broker) bool { return b.ID != k.NodeID }) {
 		return
@@ -66,7 +66,7 @@ func stateOf(img *metadata.Image, s stray) (p metadata.PartitionState, ok bool) 
 }
 
 // prove lets the leader compare all batches of a stray with its own.
-func (k *Keeper) prove(ctx context.Context, s stray) error {
+func (k *Manager) prove(ctx context.Context, s stray) error {
 	img := k.Set.Image()
 	if ctx.Err() != nil {
 		return errLater

@@ -47,7 +47,7 @@ type Request struct {
 	unavailable      error
 	bytes, parsed    int
 	schemas          map[schema.ID]*schema.Schema
-	verdicts         map[question]*verdict
+	verdicts         map[question]*schemaCheck
 }
 
 // question asks whether an id may be in the keys or in the values of a topic.
@@ -57,7 +57,7 @@ type question struct {
 	id    schema.ID
 }
 
-type verdict struct {
+type schemaCheck struct {
 	refusal  string         // why records with this id do not pass
 	messages [][]byte       // the indexes of the Protobuf messages that pass all the same
 	recent   bool           // the request had caught up
@@ -66,7 +66,7 @@ type verdict struct {
 
 // NewRequest returns the check of a request.
 func (m *Memory) NewRequest(ctx context.Context, r Registry) *Request {
-	return &Request{ctx: ctx, registry: r, memory: m, schemas: make(map[schema.ID]*schema.Schema), verdicts: make(map[question]*verdict)}
+	return &Request{ctx: ctx, registry: r, memory: m, schemas: make(map[schema.ID]*schema.Schema), verdicts: make(map[question]*schemaCheck)}
 }
 
 // part checks the keys or the values of one batch.
@@ -74,8 +74,8 @@ type part struct {
 	config.Validation
 	header string
 	asked  question
-	last   *verdict // for `asked`; most batches have one id
-	passes uint32   // the number of `asked`, if `last` admits all its records; otherwise 0
+	last   *schemaCheck // for `asked`; most batches have one id
+	passes uint32       // the number of `asked`, if `last` admits all its records; otherwise 0
 }
 
 // Check returns nil if all records of a batch pass, or else a *batch.RecordErrors. If the registry is not available, the error is one after
@@ -188,14 +188,14 @@ func (r *Request) check(p *part, header, data []byte) (reason string, err error)
 			return "", err
 		}
 		p.asked.id = f.ID
-		p.last = r.verdict(p)
+		p.last = r.schemaCheck(p)
 	}
 	if !p.last.admits(f) && !p.last.recent { // perhaps another broker has just registered it
 		if err := r.catchUp(); err != nil {
 			return "", err
 		}
 		delete(r.verdicts, p.asked)
-		p.last = r.verdict(p)
+		p.last = r.schemaCheck(p)
 	}
 	switch v := p.last; {
 	case !v.admits(f):
@@ -230,7 +230,7 @@ func (r *Request) catchUp() error {
 	return r.unavailable
 }
 
-func (r *Request) verdict(p *part) *verdict {
+func (r *Request) schemaCheck(p *part) *schemaCheck {
 	v := r.verdicts[p.asked]
 	if v == nil {
 		v = r.decide(p.asked, p.Validation)
@@ -250,18 +250,20 @@ func (r *Request) find(id schema.ID) (*schema.Schema, error) {
 }
 
 // admits reports whether the id of a record belongs to the topic.
-func (v *verdict) admits(f schema.Framed) bool { return v.refusal == "" || hasMessage(f, v.messages) }
+func (v *schemaCheck) admits(f schema.Framed) bool {
+	return v.refusal == "" || hasMessage(f, v.messages)
+}
 
-func (r *Request) decide(q question, rules config.Validation) *verdict {
-	refuse := func(format string, args ...any) *verdict {
-		return &verdict{refusal: fmt.Sprintf("The %s has %v, ", q.part, q.id) + fmt.Sprintf(format, args...)}
+func (r *Request) decide(q question, rules config.Validation) *schemaCheck {
+	refuse := func(format string, args ...any) *schemaCheck {
+		return &schemaCheck{refusal: fmt.Sprintf("The %s has %v, ", q.part, q.id) + fmt.Sprintf(format, args...)}
 	}
 	const notUnder = "which is not registered under the subject %.300q."
 	byTopic := rules.Strategy == config.TopicNameStrategy
 	if subject := q.topic + "-" + q.part; byTopic && !r.registry.Has(subject, q.id) {
 		return refuse(notUnder, subject)
 	} else if byTopic && !rules.Payload {
-		return new(verdict)
+		return new(schemaCheck)
 	}
 	s, err := r.find(q.id)
 	if err != nil {
@@ -269,7 +271,7 @@ func (r *Request) decide(q question, rules config.Validation) *verdict {
 	} else if s == nil {
 		return refuse("which is not registered.")
 	}
-	v := new(verdict)
+	v := new(schemaCheck)
 	if rules.Payload {
 		v.schema = s
 	}

@@ -24,12 +24,12 @@ type Conn struct {
 	fetchDue time.Time
 
 	mu   sync.Mutex
-	held map[deed]hold
+	held map[event]hold
 }
 
 type hold struct {
-	sign *sign
-	told time.Time
+	eventStats *eventStats
+	told       time.Time
 }
 
 // Open begins a connection that has arrived at the address `local`. Our own commands and pages leave no evidence: they explain themselves.
@@ -50,20 +50,20 @@ func (c *Conn) Close(now time.Time, byClient bool) {
 		return
 	}
 	if byClient && c.batches > 0 && c.records <= 2 && now.Sub(c.began) < 10*time.Second {
-		c.event(deed{act: doctor.WritesOnce, name: c.topics[0]}, "", now)
+		c.event(event{act: doctor.WritesOnce, name: c.topics[0]}, "", now)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ledger.mu.Lock()
 	defer c.ledger.mu.Unlock()
 	for _, h := range c.held {
-		h.sign.open--
+		h.eventStats.open--
 	}
 	c.held = nil
 }
 
 // does notes what can happen very often.
-func (c *Conn) does(d deed, now time.Time) {
+func (c *Conn) does(d event, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h, held := c.held[d]
@@ -79,13 +79,13 @@ func (c *Conn) does(d deed, now time.Time) {
 }
 
 // event notes what counts each time. It returns how many open connections have done it.
-func (c *Conn) event(d deed, detail string, now time.Time) int {
+func (c *Conn) event(d event, detail string, now time.Time) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.tell(d, cut(detail, maxName), now)
 }
 
-func (c *Conn) tell(d deed, detail string, now time.Time) (open int) {
+func (c *Conn) tell(d event, detail string, now time.Time) (open int) {
 	if len(d.name) > maxName { // the rights on a shortened name would be others
 		return 0
 	}
@@ -105,25 +105,25 @@ func (c *Conn) tell(d deed, detail string, now time.Time) (open int) {
 	if !held && len(c.held) == maxHeld {
 		return s.open
 	}
-	if h.sign != s { // also after the ledger has dropped the sign
+	if h.eventStats != s { // also after the ledger has dropped the sign
 		s.open++
 	}
 	if !held && !(d.act == doctor.Writes && c.sentBadRecords) {
 		s.newest = now
 	}
 	if c.held == nil {
-		c.held = make(map[deed]hold)
+		c.held = make(map[event]hold)
 	}
 	c.held[d] = hold{s, now}
 	return s.open
 }
 
-func (c *Conn) arrives(now time.Time) { c.does(deed{act: doctor.Arrives, name: c.listener}, now) }
+func (c *Conn) arrives(now time.Time) { c.does(event{act: doctor.Arrives, name: c.listener}, now) }
 
 // Faulted notes that a fault rule has applied to a request.
 func (c *Conn) Faulted(now time.Time) {
 	if c != nil {
-		c.event(deed{act: doctor.Faulted, name: c.listener}, "", now)
+		c.event(event{act: doctor.Faulted, name: c.listener}, "", now)
 	}
 }
 
@@ -139,22 +139,22 @@ func (c *Conn) Fetches(now time.Time) bool {
 
 // Reads notes a topic for which a consumer waits.
 func (c *Conn) Reads(topic string, committed bool, now time.Time) {
-	if c.does(deed{act: doctor.Reads, name: topic}, now); committed {
-		c.does(deed{act: doctor.ReadsCommitted, name: topic}, now)
+	if c.does(event{act: doctor.Reads, name: topic}, now); committed {
+		c.does(event{act: doctor.ReadsCommitted, name: topic}, now)
 	}
 }
 
 // Receives notes that a consumer gets records.
 func (c *Conn) Receives(topic string, now time.Time) {
-	c.does(deed{act: doctor.Receives, name: topic}, now)
+	c.does(event{act: doctor.Receives, name: topic}, now)
 }
 
 // Overtaken notes a fetch below the start of a log.
 func (c *Conn) Overtaken(topic string, partition int32, offset, start int64, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	d := deed{act: doctor.Overtaken, name: topic}
-	if _, ok := c.held[deed{act: doctor.Receives, name: topic}]; ok && offset > 0 {
+	d := event{act: doctor.Overtaken, name: topic}
+	if _, ok := c.held[event{act: doctor.Receives, name: topic}]; ok && offset > 0 {
 		d.code = 1
 	}
 	c.tell(d, fmt.Sprintf("offset %d of partition %d, which began at %d", offset, partition, start), now)

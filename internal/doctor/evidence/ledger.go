@@ -28,22 +28,22 @@ type Ledger struct {
 	Image  func() *metadata.Image
 
 	mu      sync.Mutex
-	signs   map[doctor.Act]map[key]*sign
+	signs   map[doctor.Act]map[key]*eventStats
 	dropped map[doctor.Act]time.Time
 }
 
-type deed struct {
+type event struct {
 	act  doctor.Act
 	name string
 	code int16
 }
 
 type key struct {
-	deed
+	event
 	program doctor.Client
 }
 
-type sign struct {
+type eventStats struct {
 	id, detail          string // of the last case
 	settings            int64  // see Ledger.settings
 	count, open         int
@@ -51,20 +51,20 @@ type sign struct {
 }
 
 // add counts a case. The caller holds mu.
-func (l *Ledger) add(k key, now time.Time) *sign {
+func (l *Ledger) add(k key, now time.Time) *eventStats {
 	if l.signs == nil {
-		l.signs, l.dropped = make(map[doctor.Act]map[key]*sign), make(map[doctor.Act]time.Time)
+		l.signs, l.dropped = make(map[doctor.Act]map[key]*eventStats), make(map[doctor.Act]time.Time)
 	}
 	if l.signs[k.act] == nil {
-		l.signs[k.act] = make(map[key]*sign)
+		l.signs[k.act] = make(map[key]*eventStats)
 	}
 	s := l.signs[k.act][k]
 	if s == nil {
 		l.makeRoom(k.act, now)
-		s = &sign{newest: now.Add(-24 * time.Hour)}
+		s = &eventStats{newest: now.Add(-24 * time.Hour)}
 		l.signs[k.act][k] = s
 	}
-	s.settings = l.settings(k.deed)
+	s.settings = l.settings(k.event)
 	gap := doctor.SeriesGap
 	switch {
 	case k.act == doctor.WritesOnce:
@@ -82,7 +82,7 @@ func (l *Ledger) add(k key, now time.Time) *sign {
 }
 
 // settings returns the revision of a topic's configuration, for the acts that it can cause.
-func (l *Ledger) settings(d deed) int64 {
+func (l *Ledger) settings(d event) int64 {
 	if d.act == doctor.Overtaken || d.act == doctor.Refused {
 		if t, ok := l.Image().Topic(d.name); ok {
 			return t.ConfigRevision
@@ -97,7 +97,7 @@ func (l *Ledger) makeRoom(act doctor.Act, now time.Time) {
 		return
 	}
 	var victim key
-	var worst *sign
+	var worst *eventStats
 	looks := 8
 	for k, s := range l.signs[act] {
 		if worst == nil || s.open == 0 && worst.open > 0 || (s.open == 0) == (worst.open == 0) && s.last.Before(worst.last) {

@@ -42,18 +42,18 @@ func (c *Conn) Wrote(in *kmsg.ProduceRequest, topic string, b batch.Batch, now t
 		c.began = now
 	}
 	c.arrives(now)
-	writes := deed{act: doctor.Writes, name: topic}
+	writes := event{act: doctor.Writes, name: topic}
 	if b.HasProducerID() {
 		writes.code = 1
 	} else if c.batches >= habit && in.Acks != 0 {
-		c.does(deed{act: doctor.WritesPlain, name: topic}, now)
+		c.does(event{act: doctor.WritesPlain, name: topic}, now)
 	}
 	c.does(writes, now)
 	if c.records >= habit {
-		c.does(deed{act: doctor.KeepsWriting, name: topic}, now)
+		c.does(event{act: doctor.KeepsWriting, name: topic}, now)
 	}
 	if b.IsTransactional() && in.TransactionID != nil {
-		c.does(deed{act: doctor.Transacts, name: *in.TransactionID}, now)
+		c.does(event{act: doctor.Transacts, name: *in.TransactionID}, now)
 	}
 }
 
@@ -81,7 +81,7 @@ func (c *Conn) Refused(in *kmsg.ProduceRequest, topic string, records []byte, ou
 		c.sentBadRecords = true
 		fallthrough
 	case kerr.TopicAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed, kerr.InvalidRequiredAcks, kerr.InvalidTopicException:
-		c.event(deed{doctor.Refused, topic, out.ErrorCode}, detail, now)
+		c.event(event{doctor.Refused, topic, out.ErrorCode}, detail, now)
 	default:
 		if malformed == nil && in.TransactionID != nil {
 			c.fenced(*in.TransactionID, b.ProducerEpoch(), out.ErrorCode, now)
@@ -93,12 +93,12 @@ func (c *Conn) Refused(in *kmsg.ProduceRequest, topic string, records []byte, ou
 func (c *Conn) WritesToMirror(topic string, now time.Time) {
 	if c != nil {
 		c.arrives(now)
-		c.event(deed{doctor.Refused, topic, kerr.NotEnoughReplicas.Code}, "the topic is a read-only mirror", now)
+		c.event(event{doctor.Refused, topic, kerr.NotEnoughReplicas.Code}, "the topic is a read-only mirror", now)
 	}
 }
 
 func (c *Conn) fenced(id string, epoch, code int16, now time.Time) {
 	if code == kerr.ProducerFenced.Code || code == kerr.InvalidProducerEpoch.Code {
-		c.event(deed{doctor.Fenced, id, epoch}, "", now)
+		c.event(event{doctor.Fenced, id, epoch}, "", now)
 	}
 }

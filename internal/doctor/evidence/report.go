@@ -62,7 +62,7 @@ func (l *Ledger) addSigns(r *doctor.Report) {
 			r.Signs = append(r.Signs, doctor.Sign{
 				Act: k.act, Client: k.program, Name: k.name, Code: k.code, Detail: s.detail, Count: s.count,
 				First: s.first.Sub(r.Now), Last: s.last.Sub(r.Now), Newest: s.newest.Sub(r.Now), Open: s.open > 0,
-				Altered: s.settings != l.settings(k.deed),
+				Altered: s.settings != l.settings(k.event),
 			})
 		}
 	}
@@ -111,7 +111,7 @@ func (p Reporter) addLogs(r *doctor.Report, rights rpc.Rights) {
 			marks, written := partition.Trail().Marks()
 			l := doctor.Log{Partition: int32(i), Start: at.LogStart, Stable: at.LastStable, End: at.HighWatermark, Written: min(written, at.HighWatermark)}
 			for _, m := range marks {
-				l.Marks = append(l.Marks, doctor.Mark{At: time.UnixMilli(m.UnixMilli).Sub(r.Now), Offset: m.Offset})
+				l.Marks = append(l.Marks, doctor.WriteTime{At: time.UnixMilli(m.UnixMilli).Sub(r.Now), Offset: m.Offset})
 			}
 			r.Logs[t.Name] = append(r.Logs[t.Name], l)
 		}

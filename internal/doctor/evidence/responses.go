@@ -20,21 +20,21 @@ func (c *Conn) Answered(request kmsg.Request, response kmsg.Response, now time.T
 	switch out := response.(type) {
 	case *kmsg.MetadataResponse:
 		if in := request.(*kmsg.MetadataRequest); in.Topics == nil || in.Version == 0 && len(in.Topics) == 0 {
-			c.does(deed{act: doctor.Lists, name: c.listener}, now)
+			c.does(event{act: doctor.Lists, name: c.listener}, now)
 		} else {
 			c.metadata(out, now)
 		}
 	case *kmsg.FindCoordinatorResponse:
 		if in := request.(*kmsg.FindCoordinatorRequest); in.CoordinatorType == 0 && len(in.CoordinatorKeys) == 1 {
-			c.does(deed{act: doctor.SeeksGroup, name: in.CoordinatorKeys[0]}, now)
+			c.does(event{act: doctor.SeeksGroup, name: in.CoordinatorKeys[0]}, now)
 		} else if in.CoordinatorType == 0 && in.CoordinatorKey != "" {
-			c.does(deed{act: doctor.SeeksGroup, name: in.CoordinatorKey}, now)
+			c.does(event{act: doctor.SeeksGroup, name: in.CoordinatorKey}, now)
 		}
 	case *kmsg.ListOffsetsResponse:
 		c.arrives(now)
 		for _, t := range request.(*kmsg.ListOffsetsRequest).Topics {
 			if len(t.Partitions) > 0 && t.Partitions[0].Timestamp == -1 {
-				c.does(deed{act: doctor.AsksEnd, name: t.Topic}, now)
+				c.does(event{act: doctor.AsksEnd, name: t.Topic}, now)
 			}
 		}
 	case *kmsg.OffsetFetchResponse:
@@ -47,8 +47,8 @@ func (c *Conn) Answered(request kmsg.Request, response kmsg.Response, now time.T
 			return
 		}
 		c.arrives(now)
-		if c.event(deed{act: owns, name: *in.TransactionalID}, "", now) > 1 && (in.Version < 3 || in.ProducerID < 0) {
-			c.event(deed{act: doctor.TakesOver, name: *in.TransactionalID}, "", now)
+		if c.event(event{act: owns, name: *in.TransactionalID}, "", now) > 1 && (in.Version < 3 || in.ProducerID < 0) {
+			c.event(event{act: doctor.TakesOver, name: *in.TransactionalID}, "", now)
 		}
 	case *kmsg.AddPartitionsToTxnResponse:
 		if in := request.(*kmsg.AddPartitionsToTxnRequest); len(out.Topics) > 0 && len(out.Topics[0].Partitions) > 0 {
@@ -67,7 +67,7 @@ func (c *Conn) metadata(out *kmsg.MetadataResponse, now time.Time) {
 	found := false
 	for _, t := range out.Topics {
 		if found = found || t.ErrorCode == 0; t.Topic != nil && (t.ErrorCode == kerr.UnknownTopicOrPartition.Code || t.ErrorCode == kerr.InvalidTopicException.Code) {
-			c.does(deed{act: doctor.Misses, name: *t.Topic}, now)
+			c.does(event{act: doctor.Misses, name: *t.Topic}, now)
 		}
 	}
 	i := slices.IndexFunc(out.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == c.ledger.NodeID })
@@ -75,7 +75,7 @@ func (c *Conn) metadata(out *kmsg.MetadataResponse, now time.Time) {
 		return
 	}
 	host, port := out.Brokers[i].Host, strconv.Itoa(int(out.Brokers[i].Port))
-	d := deed{doctor.Directed, c.listener, doctor.OtherAddress}
+	d := event{doctor.Directed, c.listener, doctor.OtherAddress}
 	if !found {
 		d.act = doctor.Greeted
 	}
@@ -93,7 +93,7 @@ func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(ho
 func (c *Conn) offsets(out *kmsg.OffsetFetchResponse, now time.Time) {
 	for _, t := range out.Topics {
 		if slices.ContainsFunc(t.Partitions, func(p kmsg.OffsetFetchResponseTopicPartition) bool { return p.Offset >= 0 }) {
-			c.does(deed{act: doctor.Resumes, name: t.Topic}, now)
+			c.does(event{act: doctor.Resumes, name: t.Topic}, now)
 		}
 	}
 	for _, g := range out.Groups {
@@ -102,7 +102,7 @@ func (c *Conn) offsets(out *kmsg.OffsetFetchResponse, now time.Time) {
 				t.Topic = topic.Name
 			}
 			if slices.ContainsFunc(t.Partitions, func(p kmsg.OffsetFetchResponseGroupTopicPartition) bool { return p.Offset >= 0 }) {
-				c.does(deed{act: doctor.Resumes, name: t.Topic}, now)
+				c.does(event{act: doctor.Resumes, name: t.Topic}, now)
 			}
 		}
 	}

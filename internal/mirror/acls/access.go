@@ -26,8 +26,8 @@ import (
 	"blumfeld/security/acl"
 )
 
-// Keeper serves one broker. All its state is in the store.
-type Keeper struct {
+// Syncer serves one broker. All its state is in the store.
+type Syncer struct {
 	NodeID      int32
 	Policy      *acl.Policy // nil: there is no authorizer
 	Controller  *controller.Controller
@@ -45,20 +45,20 @@ const (
 )
 
 // Step returns the hooks for the manager.
-func (k *Keeper) Step() manager.Step {
+func (k *Syncer) Step() manager.Step {
 	return manager.Step{Name: "acls", Plan: k.plan, Poll: k.poll, BeforeSeal: k.beforeSeal, AfterSeal: k.prove, Delete: k.release}
 }
 
-func (k *Keeper) plan(ctx context.Context, j *manager.Job, p *mirror.Plan) error {
+func (k *Syncer) plan(ctx context.Context, j *manager.Job, p *mirror.Plan) error {
 	return k.follow(ctx, j, &p.Extras, true)
 }
 
-func (k *Keeper) poll(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+func (k *Syncer) poll(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
 	return again(func() error { return k.follow(ctx, j, e, false) })
 }
 
 // beforeSeal is the last poll, so it cannot leave anything to the next.
-func (k *Keeper) beforeSeal(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+func (k *Syncer) beforeSeal(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
 	if j.Source == nil {
 		return nil
 	}
@@ -70,7 +70,7 @@ func (k *Keeper) beforeSeal(ctx context.Context, j *manager.Job, e *mirror.Extra
 }
 
 // Operations returns the handlers of the calls.
-func (k *Keeper) Operations() map[rpc.Op]rpc.Handler {
+func (k *Syncer) Operations() map[rpc.Op]rpc.Handler {
 	return map[rpc.Op]rpc.Handler{rpc.MirrorACLs: k.serveConfirm, rpc.MirrorFence: k.serveFence, rpc.MirrorNames: k.serveNames}
 }
 
@@ -98,7 +98,7 @@ func warn(e *mirror.Extras, kind, remedy, format string, args ...any) {
 }
 
 // follow compares the source's ACLs with ours. Unless it has read all of them, it changes nothing.
-func (k *Keeper) follow(ctx context.Context, j *manager.Job, e *mirror.Extras, onlyPlan bool) error {
+func (k *Syncer) follow(ctx context.Context, j *manager.Job, e *mirror.Extras, onlyPlan bool) error {
 	l, err := k.open(ctx, j.Spec.Name)
 	if err != nil {
 		return err
@@ -147,7 +147,7 @@ func (k *Keeper) follow(ctx context.Context, j *manager.Job, e *mirror.Extras, o
 }
 
 // read returns the source's ACLs without our fences, or nil if the source does not show them.
-func (k *Keeper) read(ctx context.Context, j *manager.Job, e *mirror.Extras) (set, error) {
+func (k *Syncer) read(ctx context.Context, j *manager.Job, e *mirror.Extras) (set, error) {
 	before, err := k.fences(ctx, j.Spec.ClusterID, "") // a fence can come or go during the read
 	if err != nil {
 		return nil, err
@@ -174,7 +174,7 @@ func (k *Keeper) read(ctx context.Context, j *manager.Job, e *mirror.Extras) (se
 	return theirs, err
 }
 
-func (k *Keeper) report(e *mirror.Extras, j *manager.Job, f facts, copied int, waiting map[acl.Binding]string) {
+func (k *Syncer) report(e *mirror.Extras, j *manager.Job, f facts, copied int, waiting map[acl.Binding]string) {
 	if all := listed(waiting); copied+len(all) > 0 {
 		shown := min(len(all), maxShown)
 		e.ACLs = &mirror.ACLs{Copied: copied, Waiting: slices.Clone(all[:shown]), More: len(all) - shown}
@@ -195,7 +195,7 @@ func (k *Keeper) report(e *mirror.Extras, j *manager.Job, f facts, copied int, w
 }
 
 // prove tells what is stored, for a promotion that has not asked the source.
-func (k *Keeper) prove(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+func (k *Syncer) prove(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
 	if e.ACLs != nil || k.Policy == nil {
 		return nil
 	}
@@ -206,7 +206,7 @@ func (k *Keeper) prove(ctx context.Context, j *manager.Job, e *mirror.Extras) er
 	return err
 }
 
-func (k *Keeper) stored(ctx context.Context, name string) (l *ledger, f facts, err error) {
+func (k *Syncer) stored(ctx context.Context, name string) (l *ledger, f facts, err error) {
 	if l, err = k.open(ctx, name); err == nil {
 		f, err = l.facts(ctx)
 	}
@@ -214,7 +214,7 @@ func (k *Keeper) stored(ctx context.Context, name string) (l *ledger, f facts, e
 }
 
 // serveConfirm needs no source, which a standby has lost when its ACLs matter. It stores no confirmation: an ACL that goes and returns waits again.
-func (k *Keeper) serveConfirm(ctx context.Context, call rpc.Call, _ rpc.Rights) (any, []byte, error) {
+func (k *Syncer) serveConfirm(ctx context.Context, call rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var c mirror.Confirm
@@ -226,7 +226,7 @@ func (k *Keeper) serveConfirm(ctx context.Context, call rpc.Call, _ rpc.Rights) 
 	return result, nil, err
 }
 
-func (k *Keeper) confirm(ctx context.Context, c mirror.Confirm, result *mirror.ACLs) error {
+func (k *Syncer) confirm(ctx context.Context, c mirror.Confirm, result *mirror.ACLs) error {
 	l, f, err := k.stored(ctx, c.Name)
 	if err == nil {
 		_, err = specOf(l.image, c.Name)
@@ -251,7 +251,7 @@ func (k *Keeper) confirm(ctx context.Context, c mirror.Confirm, result *mirror.A
 }
 
 // release leaves the copied ACLs to this cluster if anything was promoted. Otherwise they go with the mirror.
-func (k *Keeper) release(ctx context.Context, j *manager.Job) error {
+func (k *Syncer) release(ctx context.Context, j *manager.Job) error {
 	return again(func() error {
 		l, f, err := k.stored(ctx, j.Spec.Name)
 		if err != nil {

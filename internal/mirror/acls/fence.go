@@ -25,7 +25,7 @@ const callTimeout = 30 * time.Second
 // fencesOf begins the keys MIRROR/ID of the ACLs that commands have added to a source. They outlive their mirror, as the fence does.
 func fencesOf(clusterID string) string { return "mirror-fences/" + url.PathEscape(clusterID) + "/" }
 
-func (k *Keeper) fences(ctx context.Context, clusterID, name string) (r mirror.FenceRecord, err error) {
+func (k *Syncer) fences(ctx context.Context, clusterID, name string) (r mirror.FenceRecord, err error) {
 	kvs, _, err := k.Store.Range(ctx, fencesOf(clusterID))
 	for _, kv := range kvs {
 		switch a := (mirror.ACL{}); {
@@ -39,7 +39,7 @@ func (k *Keeper) fences(ctx context.Context, clusterID, name string) (r mirror.F
 	return r, err
 }
 
-func (k *Keeper) serveFence(ctx context.Context, call rpc.Call, _ rpc.Rights) (any, []byte, error) {
+func (k *Syncer) serveFence(ctx context.Context, call rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var c mirror.FenceCall
@@ -79,7 +79,7 @@ func (k *Keeper) serveFence(ctx context.Context, call rpc.Call, _ rpc.Rights) (a
 	return r, nil, err
 }
 
-func (k *Keeper) record(ctx context.Context, c mirror.FenceCall) error {
+func (k *Syncer) record(ctx context.Context, c mirror.FenceCall) error {
 	var ops []store.Op
 	seen := set{}
 	for i, a := range slices.Concat(c.Add, c.Forget) {

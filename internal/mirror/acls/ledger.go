@@ -22,7 +22,7 @@ var errOvertaken = errors.New("the ACLs or the mirror have changed meanwhile: tr
 
 // ledger is what the store has about one mirror's ACLs, and the changes of one attempt.
 type ledger struct {
-	*Keeper
+	*Syncer
 	name    string
 	turn    int64 // each change of the mirror's ACLs raises it, so an older reading of the source cannot undo a newer one
 	waiting map[string]mirror.ACL
@@ -45,8 +45,8 @@ func (l *ledger) key(id string) string { return manager.Key(l.name, "acls/"+id) 
 
 const turnID = "turn"
 
-func (k *Keeper) open(ctx context.Context, name string) (*ledger, error) {
-	l := &ledger{Keeper: k, name: name, waiting: make(map[string]mirror.ACL), claims: make(map[string]store.KV)}
+func (k *Syncer) open(ctx context.Context, name string) (*ledger, error) {
+	l := &ledger{Syncer: k, name: name, waiting: make(map[string]mirror.ACL), claims: make(map[string]store.KV)}
 	kvs, _, err := k.Store.Range(ctx, l.key(""))
 	for _, kv := range kvs {
 		if a := (mirror.ACL{}); kv.Key == l.key(turnID) {

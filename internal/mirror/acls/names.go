@@ -25,7 +25,7 @@ type names struct {
 }
 
 // addNames finds out whose the groups and transactional ids are, for the ACLs that can change. After an error, none counts as mirrored.
-func (k *Keeper) addNames(ctx context.Context, j *manager.Job, f *facts) error {
+func (k *Syncer) addNames(ctx context.Context, j *manager.Job, f *facts) error {
 	f.groups, f.own = make(map[string]bool), make(map[acl.Resource]bool)
 	image, asked, anyGroup := k.Controller.Image(), make(map[int32][]acl.Resource), false
 	for _, some := range []set{f.source, f.copied} {
@@ -69,7 +69,7 @@ func (k *Keeper) addNames(ctx context.Context, j *manager.Job, f *facts) error {
 	return err
 }
 
-func (k *Keeper) askNames(ctx context.Context, broker int32, q names) (unused names, err error) {
+func (k *Syncer) askNames(ctx context.Context, broker int32, q names) (unused names, err error) {
 	if broker == k.NodeID {
 		return k.unused(ctx, q)
 	} else if broker == metadata.NoLeader {
@@ -82,7 +82,7 @@ func (k *Keeper) askNames(ctx context.Context, broker int32, q names) (unused na
 	return unused, err
 }
 
-func (k *Keeper) serveNames(ctx context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
+func (k *Syncer) serveNames(ctx context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	var q names
 	if err := json.Unmarshal(c.Args, &q); err != nil {
 		return nil, nil, err
@@ -92,7 +92,7 @@ func (k *Keeper) serveNames(ctx context.Context, c rpc.Call, _ rpc.Rights) (any,
 }
 
 // unused leaves out the transactional ids that exist here, and the groups that have members or offsets outside the mirror.
-func (k *Keeper) unused(ctx context.Context, q names) (unused names, _ error) {
+func (k *Syncer) unused(ctx context.Context, q names) (unused names, _ error) {
 	image, active := k.Controller.Image(), make(map[string]bool)
 	for _, g := range k.Groups.Survey() {
 		active[g.Group] = g.Members > 0 || !slices.Contains([]string{"", "consumer", "share"}, g.ProtocolType)

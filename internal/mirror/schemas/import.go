@@ -32,21 +32,21 @@ type pass struct {
 	result       mirror.Extras // of the last complete one
 }
 
-func (k *keeper) take(j *manager.Job, key passKey) *pass {
+func (k *syncer) take(j *manager.Job, key passKey) *pass {
 	if p, ok := k.passes.LoadAndDelete(key); ok && p.(*pass).revision == j.Revision {
 		return p.(*pass)
 	}
 	return &pass{revision: j.Revision, result: mirror.Extras{Schemas: &mirror.Schemas{From: j.Spec.Registry, Copied: -1}}}
 }
 
-func (k *keeper) forget(_ context.Context, j *manager.Job) error {
+func (k *syncer) forget(_ context.Context, j *manager.Job) error {
 	k.passes.Delete(passKey{j.Spec.Name, false})
 	k.passes.Delete(passKey{j.Spec.Name, true})
 	return nil
 }
 
 // turn goes on with an import. If that is not complete yet, p.reading stays set.
-func (k *keeper) turn(ctx context.Context, j *manager.Job, p *pass, onlyPlan bool) error {
+func (k *syncer) turn(ctx context.Context, j *manager.Job, p *pass, onlyPlan bool) error {
 	if p.reading == nil || time.Since(p.ended) > 3*turnTime {
 		p.reading, p.began = &reading{url: j.Spec.Registry}, time.Now()
 	}
@@ -71,7 +71,7 @@ func (k *keeper) turn(ctx context.Context, j *manager.Job, p *pass, onlyPlan boo
 	return err
 }
 
-func (k *keeper) store(ctx context.Context, j *manager.Job, subjects []subject, p *pass, onlyPlan bool) (wrote bool, err error) {
+func (k *syncer) store(ctx context.Context, j *manager.Job, subjects []subject, p *pass, onlyPlan bool) (wrote bool, err error) {
 	here, err := k.registry.State(ctx, true)
 	if err != nil {
 		return false, err
@@ -118,7 +118,7 @@ func (p *pass) show(e *mirror.Extras) {
 	e.Schemas, e.Warnings = p.result.Schemas, slices.Concat(e.Warnings, p.result.Warnings)
 }
 
-func (k *keeper) planImport(ctx context.Context, j *manager.Job, plan *mirror.Plan) error {
+func (k *syncer) planImport(ctx context.Context, j *manager.Job, plan *mirror.Plan) error {
 	if err := k.registry.CheckWritable(); err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (k *keeper) planImport(ctx context.Context, j *manager.Job, plan *mirror.Pl
 	return err
 }
 
-func (k *keeper) pollImport(ctx context.Context, j *manager.Job, e *mirror.Extras) (err error) {
+func (k *syncer) pollImport(ctx context.Context, j *manager.Job, e *mirror.Extras) (err error) {
 	key := passKey{j.Spec.Name, false}
 	p := k.take(j, key)
 	defer k.passes.Store(key, p)
@@ -142,7 +142,7 @@ func (k *keeper) pollImport(ctx context.Context, j *manager.Job, e *mirror.Extra
 }
 
 // lastImport succeeds after an import that has begun when the source had all its records.
-func (k *keeper) lastImport(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+func (k *syncer) lastImport(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
 	if j.Source == nil {
 		warn(e, "schemas_missing", "", "the newest schemas of %s may be missing", j.Spec.Registry)
 		return nil

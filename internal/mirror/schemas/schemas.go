@@ -19,7 +19,7 @@ import (
 
 const topic = metadata.SchemasTopic
 
-type keeper struct {
+type syncer struct {
 	values   config.Values
 	registry *service.Service
 	passes   sync.Map // *pass by passKey
@@ -27,7 +27,7 @@ type keeper struct {
 
 // Step returns the hooks for the manager.
 func Step(values config.Values, r *service.Service) manager.Step {
-	k := &keeper{values: values, registry: r}
+	k := &syncer{values: values, registry: r}
 	return manager.Step{Name: "schemas", Samples: true, Takes: takes, Plan: k.plan, Poll: k.poll, BeforeSeal: k.beforeSeal, AfterSeal: k.afterSeal, Delete: k.forget}
 }
 
@@ -55,7 +55,7 @@ func measure(state *registry.State) (versions, size int) {
 
 const byURL = "--from-registry URL copies them from their registry, beside those of this cluster."
 
-func (k *keeper) plan(ctx context.Context, j *manager.Job, p *mirror.Plan) error {
+func (k *syncer) plan(ctx context.Context, j *manager.Job, p *mirror.Plan) error {
 	shown := slices.Contains(j.Topics, topic)
 	switch {
 	case j.Spec.Registry != "":
@@ -92,7 +92,7 @@ func (k *keeper) plan(ctx context.Context, j *manager.Job, p *mirror.Plan) error
 	return nil
 }
 
-func (k *keeper) poll(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+func (k *syncer) poll(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
 	if j.Spec.Registry != "" {
 		return k.pollImport(ctx, j, e)
 	}
@@ -108,7 +108,7 @@ func (k *keeper) poll(ctx context.Context, j *manager.Job, e *mirror.Extras) err
 }
 
 // look keeps our ids away from the source's long before a promotion: copied records can outlive the copied topic, or be ahead of it.
-func (k *keeper) look(ctx context.Context, e *mirror.Extras) (*registry.State, error) {
+func (k *syncer) look(ctx context.Context, e *mirror.Extras) (*registry.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	e.Schemas = &mirror.Schemas{From: topic, Copied: -1}
@@ -128,7 +128,7 @@ func copies(j *manager.Job) bool {
 }
 
 // beforeSeal adopts the topic while it is still read-only. So no client can write to it, and the registry can as soon as it is promoted.
-func (k *keeper) beforeSeal(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+func (k *syncer) beforeSeal(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
 	if j.Spec.Registry != "" {
 		return k.lastImport(ctx, j, e)
 	}
@@ -149,7 +149,7 @@ func (k *keeper) beforeSeal(ctx context.Context, j *manager.Job, e *mirror.Extra
 	return err
 }
 
-func (k *keeper) afterSeal(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+func (k *syncer) afterSeal(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
 	if copies(j) && !slices.Contains(j.Topics, topic) {
 		warn(e, "schemas_mirrored", "`blumfeld mirror promote "+j.Spec.Name+" "+topic+"` ends that.", "the registry still follows the source's, and takes no new schemas")
 	}

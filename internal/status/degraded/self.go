@@ -36,13 +36,13 @@ type Signs struct {
 	Probes     []Probe // the last one of each other broker that is not fenced, if it has ended
 }
 
-// Dismissal says whose connections a broker closes. These clients then ask for the leaders again.
-type Dismissal uint8
+// DisconnectScope says whose connections a broker closes. These clients then ask for the leaders again.
+type DisconnectScope uint8
 
 // The dismissals.
 const (
-	Nobody      Dismissal = iota
-	RecordUsers           // producers and consumers
+	Nobody      DisconnectScope = iota
+	RecordUsers                 // producers and consumers
 	Everybody
 )
 
@@ -51,7 +51,7 @@ type Conduct struct {
 	Sick    Kind
 	Report  Report
 	Probe   bool // it must probe the other brokers
-	Dismiss Dismissal
+	Dismiss DisconnectScope
 	// Outdated is a revision in which other brokers have its work, and which it has not applied; or 0.
 	Outdated int64
 }

@@ -13,8 +13,8 @@ import (
 	"blumfeld/internal/tier"
 )
 
-// mark says that an owner has deleted a topic. It is void if a later owner has written to the topic.
-type mark struct {
+// topicTombstone says that an owner has deleted a topic. It is void if a later owner has written to the topic.
+type topicTombstone struct {
 	Generation int64 `json:"generation"`
 }
 
@@ -69,7 +69,7 @@ func (j Janitor) Bury(ctx context.Context) error {
 	for _, d := range deletions {
 		if _, back := topicOf(image, d.Edition); back || o.ReadOnly || d.Generation != o.Generation {
 			done = append(done, d)
-		} else if err := j.mark(ctx, o, d.String()); err == nil {
+		} else if err := j.topicTombstone(ctx, o, d.String()); err == nil {
 			marked = append(marked, d)
 		} else if failed = cmp.Or(failed, err); concernsAll(ctx, err) {
 			return err
@@ -90,15 +90,15 @@ func concernsAll(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || errors.Is(err, tier.ErrReadOnly)
 }
 
-// mark writes nothing if the mark exists, so that a store which has become full can still be emptied.
-func (j Janitor) mark(ctx context.Context, o tier.Owner, id string) error {
+// topicTombstone writes nothing if the mark exists, so that a store which has become full can still be emptied.
+func (j Janitor) topicTombstone(ctx context.Context, o tier.Owner, id string) error {
 	if err := o.Check(ctx, j.Bucket, j.ID); err != nil {
 		return err
 	}
-	if old := new(mark); tier.ReadJSON(ctx, j.Bucket, j.markKey(id), old) == nil && old.Generation == o.Generation {
+	if old := new(topicTombstone); tier.ReadJSON(ctx, j.Bucket, j.markKey(id), old) == nil && old.Generation == o.Generation {
 		return nil
 	}
-	return tier.WriteJSON(ctx, j.Bucket, j.markKey(id), mark{o.Generation})
+	return tier.WriteJSON(ctx, j.Bucket, j.markKey(id), topicTombstone{o.Generation})
 }
 
 // Sweep deletes what has arrived for marked topics. It returns the folders with objects that no tiered topic has, and keeps them. A folder that
@@ -175,7 +175,7 @@ func (j Janitor) any(ctx context.Context, folder string, such func(key string) b
 
 // purge deletes the objects that brokers have written for a marked topic.
 func (j Janitor) purge(ctx context.Context, o tier.Owner, id string) error {
-	var m mark
+	var m topicTombstone
 	if err := tier.ReadJSON(ctx, j.Bucket, j.markKey(id), &m); err != nil {
 		return err
 	}

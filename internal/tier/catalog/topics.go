@@ -103,10 +103,10 @@ func has(sorted []string, name string) bool {
 // edition is a Topic that is being read.
 type edition struct {
 	metadata.Edition
-	topic      Topic
-	hasFolder  bool
-	mark       mark
-	partitions []*partitionFolder
+	topic          Topic
+	hasFolder      bool
+	topicTombstone topicTombstone
+	partitions     []*partitionFolder
 }
 
 type partitionFolder struct {
@@ -123,7 +123,7 @@ func (c Cluster) listEdition(ctx context.Context, e *edition) error {
 	}
 	id := e.String()
 	if e.topic.Deleted {
-		if err := tier.ReadJSON(ctx, c.Bucket, c.markKey(id), &e.mark); broken(err) {
+		if err := tier.ReadJSON(ctx, c.Bucket, c.markKey(id), &e.topicTombstone); broken(err) {
 			e.topic.Deleted, e.topic.Damaged = false, []error{err}
 		} else if err != nil {
 			return err
@@ -151,7 +151,7 @@ func (e *edition) result(idle map[tier.Folder]Idle) Topic {
 		if len(p.damaged) > 0 {
 			p.Complete = 0
 		}
-		t.Deleted = t.Deleted && p.Pointer.Stamp.Generation <= e.mark.Generation
+		t.Deleted = t.Deleted && p.Pointer.Stamp.Generation <= e.topicTombstone.Generation
 		t.Name, t.Damaged, t.Partitions[f.number] = cmp.Or(t.Name, p.topic), append(t.Damaged, p.damaged...), *p
 	}
 	if t.Deleted && e.hasFolder { // what is left can be incomplete

@@ -28,7 +28,7 @@ type site struct {
 	p      *replica.Partition
 	set    *replica.Set
 	c      *controller.Controller
-	keeper *uploader.Keeper
+	keeper *uploader.Uploader
 	bucket *buckettest.Mem // its hooks apply only to the reader
 }
 

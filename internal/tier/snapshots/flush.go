@@ -20,7 +20,7 @@ const quorumPatience = time.Second
 //
 // When all nodes stop, the last ones have no controllers. Offsets and share states need none. The metadata and the schemas cannot change
 // without them, so each broker that still has controllers saves these two, whoever has the job.
-func (s *Steward) Flush(ctx context.Context) error {
+func (s *Manager) Flush(ctx context.Context) error {
 	s.Stop()
 	if err := s.flush(bucket.WithJob(ctx, bucket.Snapshots)); !errors.Is(err, tier.ErrReadOnly) {
 		return err
@@ -28,7 +28,7 @@ func (s *Steward) Flush(ctx context.Context) error {
 	return nil
 }
 
-func (s *Steward) flush(ctx context.Context) error {
+func (s *Manager) flush(ctx context.Context) error {
 	image := s.o.Controller.Image()
 	if image.Format() < metadata.Format5 {
 		return nil
@@ -48,7 +48,7 @@ func (s *Steward) flush(ctx context.Context) error {
 }
 
 // flushGroups begins again if the metadata has changed meanwhile, because a new leader epoch ends a snapshot.
-func (s *Steward) flushGroups(ctx context.Context) error {
+func (s *Manager) flushGroups(ctx context.Context) error {
 	for {
 		image := s.o.Controller.Image()
 		if err := s.o.Set.Await(ctx, image.Revision()); err != nil {
@@ -73,7 +73,7 @@ func (s *Steward) flushGroups(ctx context.Context) error {
 	}
 }
 
-func (s *Steward) flushShared(ctx context.Context, state, schemas *part) error {
+func (s *Manager) flushShared(ctx context.Context, state, schemas *part) error {
 	asking, cancel := context.WithTimeout(ctx, quorumPatience)
 	defer cancel()
 	image, err := s.o.Controller.Sync(asking)

@@ -43,7 +43,7 @@ type part struct {
 }
 
 // part forgets what it knows of a part in each new term.
-func (s *Steward) part(name string, term any) *part {
+func (s *Manager) part(name string, term any) *part {
 	if p := s.parts[name]; p == nil || p.term != term {
 		s.parts[name] = &part{Part: catalog.Part{Name: name}, term: term}
 	}
@@ -51,7 +51,7 @@ func (s *Steward) part(name string, term any) *part {
 }
 
 // upload saves the parts that have changed. One that fails stops no other.
-func (s *Steward) upload(ctx context.Context, image *metadata.Image) error {
+func (s *Manager) upload(ctx context.Context, image *metadata.Image) error {
 	if ok, err := s.claim(ctx, image); !ok {
 		return err
 	}
@@ -71,7 +71,7 @@ func (s *Steward) upload(ctx context.Context, image *metadata.Image) error {
 }
 
 // claim reports whether this cluster writes snapshots.
-func (s *Steward) claim(ctx context.Context, image *metadata.Image) (ok bool, err error) {
+func (s *Manager) claim(ctx context.Context, image *metadata.Image) (ok bool, err error) {
 	if s.lineage == "" {
 		if s.lineage, err = lineage(ctx, s.o.Store); err != nil {
 			return false, err
@@ -111,7 +111,7 @@ func lineage(ctx context.Context, s store.Store) (string, error) {
 }
 
 // save uploads a part unless `source` is as for its last snapshot. With `prove`, `take` gets the newest metadata.
-func (s *Steward) save(ctx context.Context, p *part, source any, prove bool, take func(*metadata.Image) (catalog.Snapshot, error)) error {
+func (s *Manager) save(ctx context.Context, p *part, source any, prove bool, take func(*metadata.Image) (catalog.Snapshot, error)) error {
 	if p.source == source {
 		return nil
 	}
@@ -142,7 +142,7 @@ func (s *Steward) save(ctx context.Context, p *part, source any, prove bool, tak
 }
 
 // metadataPart has a new term when a broker has stopped, because each one writes this part then.
-func (s *Steward) metadataPart(image *metadata.Image) *part {
+func (s *Manager) metadataPart(image *metadata.Image) *part {
 	var epochs []int64
 	for _, b := range image.Brokers() {
 		if !b.Fenced {
@@ -152,7 +152,7 @@ func (s *Steward) metadataPart(image *metadata.Image) *part {
 	return s.part(catalog.MetadataPart, fmt.Sprint(epochs))
 }
 
-func (s *Steward) saveMetadata(ctx context.Context, p *part, hasJob func(*metadata.Image) bool) error {
+func (s *Manager) saveMetadata(ctx context.Context, p *part, hasJob func(*metadata.Image) bool) error {
 	var body bytes.Buffer
 	read := func() error {
 		body.Reset()
@@ -203,7 +203,7 @@ func portable(key string) bool {
 }
 
 // led returns a partition if both the image and the replica say that this broker leads it, or that nobody has led it since.
-func (s *Steward) led(image *metadata.Image, id [16]byte, n int32) *replica.Partition {
+func (s *Manager) led(image *metadata.Image, id [16]byte, n int32) *replica.Partition {
 	t, ok := image.TopicByID(id)
 	if !ok {
 		return nil
@@ -221,7 +221,7 @@ func snapshotOf(t *metadata.Topic, n int32) catalog.Snapshot {
 	return catalog.Snapshot{Topic: t.Name, TopicID: metadata.FormatID(t.ID), Partition: n, Partitions: len(t.Partitions)}
 }
 
-func (s *Steward) savePartitions(ctx context.Context, saves *errgroup.Group, image *metadata.Image, topic string, prove bool) {
+func (s *Manager) savePartitions(ctx context.Context, saves *errgroup.Group, image *metadata.Image, topic string, prove bool) {
 	t, ok := image.Topic(topic)
 	for n := int32(0); ok && int(n) < len(t.Partitions) && (topic != metadata.SchemasTopic || n == 0); n++ {
 		if p := s.led(image, t.ID, n); p != nil {
@@ -232,7 +232,7 @@ func (s *Steward) savePartitions(ctx context.Context, saves *errgroup.Group, ima
 	}
 }
 
-func (s *Steward) savePartition(ctx context.Context, to *part, t *metadata.Topic, p *replica.Partition, epoch int32, prove bool) error {
+func (s *Manager) savePartition(ctx context.Context, to *part, t *metadata.Topic, p *replica.Partition, epoch int32, prove bool) error {
 	// The end of the log, because the high watermark of a new leader can be below the last snapshot.
 	end := p.Log().Offsets().LogEnd
 	if end == 0 { // it may have lost its records
@@ -259,7 +259,7 @@ func (s *Steward) savePartition(ctx context.Context, to *part, t *metadata.Topic
 }
 
 // saveIdle notes which partitions have nothing to upload.
-func (s *Steward) saveIdle(ctx context.Context) error {
+func (s *Manager) saveIdle(ctx context.Context) error {
 	now := s.o.Now().UnixMilli()
 	image, err := s.o.Controller.Sync(ctx)
 	if err != nil {

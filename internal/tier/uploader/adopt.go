@@ -13,7 +13,7 @@ import (
 )
 
 // adopt compares the pointer with the bucket. Each term begins with it, because metadata can go back in ways that nobody reports.
-func (t *term) adopt(ctx context.Context, v view) error {
+func (t *epochWorker) adopt(ctx context.Context, v view) error {
 	refusal := t.checkOwner(ctx)
 	if refusal != nil && !errors.Is(refusal, tier.ErrReadOnly) {
 		return refusal
@@ -64,7 +64,7 @@ func (t *term) adopt(ctx context.Context, v view) error {
 
 // abandoned reports whether the writer of a higher manifest did not get to move the pointer. The direct successor of a pointer was perhaps
 // committed if the metadata has gone back: then the log starts too late, or the leader epochs have jumped.
-func (t *term) abandoned(v view, m *tier.Manifest) bool {
+func (t *epochWorker) abandoned(v view, m *tier.Manifest) bool {
 	if c := m.Parent.Compare(v.at.Stamp); c != 0 || m.End < v.at.End {
 		return c <= 0
 	}
@@ -73,10 +73,10 @@ func (t *term) abandoned(v view, m *tier.Manifest) bool {
 	return v.LogStart <= v.at.Next() && !jumped
 }
 
-func (t *term) epochAbove(s tier.Stamp) int32 { return max(t.epoch, int32(s.LeaderEpoch)) + 1 }
+func (t *epochWorker) epochAbove(s tier.Stamp) int32 { return max(t.epoch, int32(s.LeaderEpoch)) + 1 }
 
 // exceed ends the term if its stamps would not be above one that exists.
-func (t *term) exceed(ctx context.Context, v view, s tier.Stamp, refusal error) error {
+func (t *epochWorker) exceed(ctx context.Context, v view, s tier.Stamp, refusal error) error {
 	switch own := t.stamp(); {
 	case refusal != nil || s.Compare(own) < 0 && s.LeaderEpoch <= own.LeaderEpoch:
 		return refusal
@@ -87,7 +87,7 @@ func (t *term) exceed(ctx context.Context, v view, s tier.Stamp, refusal error) 
 }
 
 // borrow follows the manifests of the bucket's owner, which deletes the older ones. The end stays: this cluster has its own later records.
-func (t *term) borrow(ctx context.Context, v view, m *tier.Manifest) error {
+func (t *epochWorker) borrow(ctx context.Context, v view, m *tier.Manifest) error {
 	if !v.at.HasRecords() || m.Start < v.at.End && m.EpochAt(v.at.End-1) != v.at.LastEpoch {
 		return nil
 	}
@@ -98,7 +98,7 @@ func (t *term) borrow(ctx context.Context, v view, m *tier.Manifest) error {
 }
 
 // lost adds the remedy to an error about the pointer's manifest.
-func (t *term) lost(at tier.Pointer, err error) error {
+func (t *epochWorker) lost(at tier.Pointer, err error) error {
 	if !errors.Is(err, bucket.ErrNotFound) && !errors.Is(err, bucket.ErrDamaged) {
 		return err
 	}

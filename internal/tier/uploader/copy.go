@@ -16,14 +16,14 @@ const objectsPerCommit = 8
 
 // Copy does the next upload or other commit of a partition, and reports whether a backlog is left. Calls for one partition and leader epoch
 // must not overlap.
-func (k *Keeper) Copy(ctx context.Context, p *replica.Partition) (more bool, err error) {
-	if t := k.term(p); t != nil {
+func (k *Uploader) Copy(ctx context.Context, p *replica.Partition) (more bool, err error) {
+	if t := k.epochWorker(p); t != nil {
 		return t.copy(ctx)
 	}
 	return false, nil
 }
 
-func (t *term) copy(ctx context.Context) (more bool, err error) {
+func (t *epochWorker) copy(ctx context.Context) (more bool, err error) {
 	more, err = t.step(bucket.WithJob(ctx, bucket.Uploads))
 	t.mu.Lock()
 	t.settled = t.sequence.Load()
@@ -38,7 +38,7 @@ func (t *term) copy(ctx context.Context) (more bool, err error) {
 	return more, err
 }
 
-func (t *term) step(ctx context.Context) (more bool, err error) {
+func (t *epochWorker) step(ctx context.Context) (more bool, err error) {
 	v, err := t.look()
 	if err != nil {
 		return false, err
@@ -76,7 +76,7 @@ func (t *term) step(ctx context.Context) (more bool, err error) {
 }
 
 // renew moves the pointer above an object that Sweep has found, so that the next sweep may delete it.
-func (t *term) renew(ctx context.Context, v view) (err error) {
+func (t *epochWorker) renew(ctx context.Context, v view) (err error) {
 	t.mu.Lock()
 	above := t.outdated
 	t.mu.Unlock()
@@ -104,12 +104,12 @@ func (t *term) renew(ctx context.Context, v view) (err error) {
 }
 
 // fills reports whether the pending bytes fill another object. So a busy partition is uploaded evenly, and from the page cache.
-func (t *term) fills(v view, sent int64) bool {
+func (t *epochWorker) fills(v view, sent int64) bool {
 	return v.policy.uploads() && !v.policy.holdsBack() && v.at.Next() < v.LastStable && bytesOf(v.pending)-sent >= int64(t.o.ObjectBytes)
 }
 
 // commit applies retention, uploads records, and moves the pointer to a new manifest. Unless `always`, it writes none that says nothing new.
-func (t *term) commit(ctx context.Context, v view, to int64, always bool) (moved bool, err error) {
+func (t *epochWorker) commit(ctx context.Context, v view, to int64, always bool) (moved bool, err error) {
 	// This write ends a move that could still arrive, so the highest manifest always continues the pointer. Before the first manifest, it
 	// tells a deletion of the topic that there are objects.
 	if t.unsure || v.at == (tier.Pointer{}) {
@@ -149,7 +149,7 @@ func (t *term) commit(ctx context.Context, v view, to int64, always bool) (moved
 }
 
 // base returns the manifest that the next one continues, and the offset below which that needs no records.
-func (t *term) base(ctx context.Context, v view) (m *tier.Manifest, start int64, err error) {
+func (t *epochWorker) base(ctx context.Context, v view) (m *tier.Manifest, start int64, err error) {
 	// Only the pointer's start deletes uploaded records. The log can start after them because it has lost a segment.
 	if start = v.at.Start; !v.at.HasRecords() {
 		start = max(start, v.LogStart)
@@ -165,7 +165,7 @@ func (t *term) base(ctx context.Context, v view) (m *tier.Manifest, start int64,
 }
 
 // write makes a manifest the draft.
-func (t *term) write(ctx context.Context, v view, m *tier.Manifest) error {
+func (t *epochWorker) write(ctx context.Context, v view, m *tier.Manifest) error {
 	if err := t.pack(ctx, m); err != nil {
 		return err
 	}
@@ -178,7 +178,7 @@ func (t *term) write(ctx context.Context, v view, m *tier.Manifest) error {
 }
 
 // publish moves the pointer to the draft. The caller has checked the owner since this was written.
-func (t *term) publish(ctx context.Context) error {
+func (t *epochWorker) publish(ctx context.Context) error {
 	m := t.draft
 	err := t.swap(ctx, m.Parent, t.epoch, func(at tier.Pointer) tier.Pointer { return at.To(m) })
 	if t.unsure = err != nil; err == nil {
@@ -188,7 +188,7 @@ func (t *term) publish(ctx context.Context) error {
 }
 
 // completeAt returns Summary.Complete for a manifest with this end.
-func (t *term) completeAt(v view, end int64) int64 {
+func (t *epochWorker) completeAt(v view, end int64) int64 {
 	complete := v.at.Complete
 	if end >= t.goal.offset {
 		complete, t.goal = max(complete, t.goal.at.UnixMilli()), goal{v.LastStable, v.now}
@@ -200,7 +200,7 @@ func (t *term) completeAt(v view, end int64) int64 {
 }
 
 // expire removes the entries below the start or beyond total retention. It opens a page that has become the oldest entry.
-func (t *term) expire(ctx context.Context, v view, m *tier.Manifest, start int64) (dropped []tier.Entry, err error) {
+func (t *epochWorker) expire(ctx context.Context, v view, m *tier.Manifest, start int64) (dropped []tier.Entry, err error) {
 	size := v.at.Bytes + bytesOf(v.pending)
 	for len(m.Entries) > 0 {
 		e := m.Entries[0]
@@ -225,7 +225,7 @@ func (t *term) expire(ctx context.Context, v view, m *tier.Manifest, start int64
 }
 
 // pack moves the newest entries into a page when there are enough. The oldest entry stays, because retention needs it.
-func (t *term) pack(ctx context.Context, m *tier.Manifest) error {
+func (t *epochWorker) pack(ctx context.Context, m *tier.Manifest) error {
 	first := len(m.Entries)
 	for first > 0 && !m.Entries[first-1].IsPage() {
 		first--

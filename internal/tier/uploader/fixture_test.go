@@ -20,7 +20,7 @@ import (
 
 // leader is one broker with one partition. A batch has one record, a segment three batches, and a page two objects.
 type leader struct {
-	*Keeper
+	*Uploader
 	t       *testing.T
 	p       *replica.Partition
 	store   store.Store
@@ -69,7 +69,7 @@ func newLeader(t *testing.T) *leader {
 	l.p, err = set.Get("t", 0)
 	l.must(err)
 	l.folder = tier.FolderOf(image.ClusterID(), metadata.FormatID(l.p.TopicID()), 0)
-	l.Keeper = New(Options{
+	l.Uploader = New(Options{
 		NodeID: 1, BrokerEpoch: func() int64 { return 1 }, Set: set, Controller: c, Bucket: l.bucket, Interval: time.Second, PageEntries: 2,
 		Policy: func(*metadata.Image, *metadata.Topic) Policy { return l.policy }, Now: now, Logger: logger,
 	})
@@ -110,7 +110,7 @@ func (l *leader) settle() error {
 func (l *leader) restartWith(at tier.Pointer) {
 	epoch := l.p.State().LeaderEpoch
 	l.must(l.move(l.t.Context(), l.p, epoch, epoch, func(tier.Pointer) (tier.Pointer, error) { return at, nil }))
-	l.Keeper = New(l.o)
+	l.Uploader = New(l.o)
 }
 
 func (l *leader) wantOffsets(start, local, uploaded int64) {

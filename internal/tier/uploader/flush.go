@@ -24,7 +24,7 @@ const movePatience = time.Second
 //
 // A recovery takes the highest manifest, so Flush needs no controller. It only moves the pointers to spare the next leader the same uploads.
 // Otherwise its writes are like the late ones of any former leader.
-func (k *Keeper) Flush(ctx context.Context) error {
+func (k *Uploader) Flush(ctx context.Context) error {
 	k.Stop()
 	ctx = bucket.WithJob(ctx, bucket.Uploads)
 	for {
@@ -34,7 +34,7 @@ func (k *Keeper) Flush(ctx context.Context) error {
 		}
 		image := k.o.Set.Image()
 		terms := k.withTails(image)
-		err := k.each(terms, func(t *term) error { return t.flush(ctx) })
+		err := k.each(terms, func(t *epochWorker) error { return t.flush(ctx) })
 		k.publishAll(ctx, terms)
 		if errors.Is(err, tier.ErrReadOnly) {
 			return nil
@@ -45,7 +45,7 @@ func (k *Keeper) Flush(ctx context.Context) error {
 }
 
 // withTails returns the terms with records to upload, the smallest first: the time may not be enough for all.
-func (k *Keeper) withTails(image *metadata.Image) (terms []*term) {
+func (k *Uploader) withTails(image *metadata.Image) (terms []*epochWorker) {
 	for topic := range image.Topics() {
 		for n := 0; image.Tiered(topic) && n < len(topic.Partitions); n++ {
 			if p, err := k.o.Set.GetByID(topic.ID, topic.Name, int32(n)); err == nil {
@@ -53,15 +53,15 @@ func (k *Keeper) withTails(image *metadata.Image) (terms []*term) {
 			}
 		}
 	}
-	terms = slices.DeleteFunc(terms, func(t *term) bool { return t == nil })
+	terms = slices.DeleteFunc(terms, func(t *epochWorker) bool { return t == nil })
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	slices.SortFunc(terms, func(a, b *term) int { return cmp.Compare(a.pending, b.pending) })
+	slices.SortFunc(terms, func(a, b *epochWorker) int { return cmp.Compare(a.pending, b.pending) })
 	return terms
 }
 
 // withTail returns nil unless this broker has records of the partition to upload.
-func (k *Keeper) withTail(p *replica.Partition) *term {
+func (k *Uploader) withTail(p *replica.Partition) *epochWorker {
 	image, s, at := k.o.Set.Image(), p.State(), p.Log().Offsets()
 	topic, ok := image.TopicByID(p.TopicID())
 	if !ok || s.LastLeader() != k.o.NodeID || max(p.Tier().Next(), at.LogStart) >= at.LastStable {
@@ -74,7 +74,7 @@ func (k *Keeper) withTail(p *replica.Partition) *term {
 }
 
 // leadersChanged reports whether a tiered partition that this broker has led last has a new leader epoch, which ends an upload.
-func (k *Keeper) leadersChanged(since *metadata.Image) bool {
+func (k *Uploader) leadersChanged(since *metadata.Image) bool {
 	image := k.o.Controller.Image()
 	for old := range since.Topics() {
 		topic, ok := image.TopicByID(old.ID)
@@ -88,7 +88,7 @@ func (k *Keeper) leadersChanged(since *metadata.Image) bool {
 }
 
 // each returns the first error. A term that fails stops no other.
-func (k *Keeper) each(terms []*term, do func(*term) error) error {
+func (k *Uploader) each(terms []*epochWorker, do func(*epochWorker) error) error {
 	var copiers errgroup.Group
 	copiers.SetLimit(k.o.Copiers())
 	for _, t := range terms {
@@ -103,7 +103,7 @@ func (k *Keeper) each(terms []*term, do func(*term) error) error {
 }
 
 // FlushOne is Flush for one partition, without the move of its pointer. It is for the simulation, and must not overlap Copy.
-func (k *Keeper) FlushOne(ctx context.Context, p *replica.Partition) error {
+func (k *Uploader) FlushOne(ctx context.Context, p *replica.Partition) error {
 	if t := k.withTail(p); t != nil {
 		return t.flush(ctx)
 	}
@@ -111,7 +111,7 @@ func (k *Keeper) FlushOne(ctx context.Context, p *replica.Partition) error {
 }
 
 // flush writes drafts until one has all stable records.
-func (t *term) flush(ctx context.Context) error {
+func (t *epochWorker) flush(ctx context.Context) error {
 	v, err := t.prepareFlush(ctx)
 	if err != nil {
 		return err
@@ -134,7 +134,7 @@ func (t *term) flush(ctx context.Context) error {
 }
 
 // prepareFlush returns a view with a pointer that the log continues.
-func (t *term) prepareFlush(ctx context.Context) (v view, err error) {
+func (t *epochWorker) prepareFlush(ctx context.Context) (v view, err error) {
 	if v, err = t.look(); err != nil {
 		return v, err
 	}
@@ -162,7 +162,7 @@ func (t *term) prepareFlush(ctx context.Context) (v view, err error) {
 }
 
 // continueDraft returns the beginning of the next manifest. A move to the draft can still arrive, so the next one must have all its records.
-func (t *term) continueDraft(ctx context.Context, v view) (m *tier.Manifest, err error) {
+func (t *epochWorker) continueDraft(ctx context.Context, v view) (m *tier.Manifest, err error) {
 	start := v.at.Start
 	if t.draft != nil {
 		m = new(*t.draft)
@@ -175,14 +175,14 @@ func (t *term) continueDraft(ctx context.Context, v view) (m *tier.Manifest, err
 }
 
 // publishAll moves the pointers to the drafts, as long as the controllers answer.
-func (k *Keeper) publishAll(ctx context.Context, terms []*term) {
-	terms = slices.DeleteFunc(terms, func(t *term) bool { return t.draft == nil || t.p.CheckLeader(t.epoch) != nil })
+func (k *Uploader) publishAll(ctx context.Context, terms []*epochWorker) {
+	terms = slices.DeleteFunc(terms, func(t *epochWorker) bool { return t.draft == nil || t.p.CheckLeader(t.epoch) != nil })
 	if len(terms) == 0 || terms[0].checkOwner(ctx) != nil {
 		return
 	}
 	ctx, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	_ = k.each(terms, func(t *term) error {
+	_ = k.each(terms, func(t *epochWorker) error {
 		defer time.AfterFunc(movePatience, giveUp).Stop()
 		return t.publish(ctx)
 	})

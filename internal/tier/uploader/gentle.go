@@ -12,7 +12,7 @@ const (
 )
 
 // gently returns records whose readers rest between short bursts, unless the uploads are behind.
-func (t *term) gently(v view, records io.ReaderAt) io.ReaderAt {
+func (t *epochWorker) gently(v view, records io.ReaderAt) io.ReaderAt {
 	if t.o.Rest == nil || v.full || bytesOf(v.pending) >= hurryFrom*int64(t.o.ObjectBytes) {
 		return records
 	}

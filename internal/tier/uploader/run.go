@@ -23,7 +23,7 @@ const (
 	deletionsFail = "tiered storage fails; needless objects stay in the bucket"
 )
 
-// runner calls Trim, Copy and Sweep for each partition. Keeper.mu guards its fields.
+// runner calls Trim, Copy and Sweep for each partition. Uploader.mu guards its fields.
 type runner struct {
 	topics   []*metadata.Topic // the tiered ones
 	changed  chan struct{}
@@ -42,7 +42,7 @@ type schedule struct {
 }
 
 // Apply follows the images that the set has applied.
-func (k *Keeper) Apply(image *metadata.Image) {
+func (k *Uploader) Apply(image *metadata.Image) {
 	var topics []*metadata.Topic
 	for t := range image.Topics() {
 		if image.Tiered(t) {
@@ -62,7 +62,7 @@ func (k *Keeper) Apply(image *metadata.Image) {
 }
 
 // Recheck gives a partition its turn soon. A reader that misses the manifest calls it.
-func (k *Keeper) Recheck(p *replica.Partition) {
+func (k *Uploader) Recheck(p *replica.Partition) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if t := k.terms[p]; t != nil && !t.dueAt.IsZero() {
@@ -71,7 +71,7 @@ func (k *Keeper) Recheck(p *replica.Partition) {
 	}
 }
 
-func (k *Keeper) poke() {
+func (k *Uploader) poke() {
 	select {
 	case k.changed <- struct{}{}:
 	default:
@@ -79,7 +79,7 @@ func (k *Keeper) poke() {
 }
 
 // Stop ends all work for good, and waits for it.
-func (k *Keeper) Stop() {
+func (k *Uploader) Stop() {
 	k.mu.Lock()
 	k.stopped = true
 	k.mu.Unlock()
@@ -88,7 +88,7 @@ func (k *Keeper) Stop() {
 	}
 }
 
-func (k *Keeper) run(ctx context.Context) {
+func (k *Uploader) run(ctx context.Context) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	for ctx.Err() == nil {
@@ -102,7 +102,7 @@ func (k *Keeper) run(ctx context.Context) {
 }
 
 // round gives each partition that needs it a turn, and returns the pause until the next round.
-func (k *Keeper) round(ctx context.Context, workers *sync.WaitGroup) time.Duration {
+func (k *Uploader) round(ctx context.Context, workers *sync.WaitGroup) time.Duration {
 	k.mu.Lock()
 	topics := k.topics
 	k.mu.Unlock()
@@ -115,7 +115,7 @@ func (k *Keeper) round(ctx context.Context, workers *sync.WaitGroup) time.Durati
 			if err != nil || ctx.Err() != nil {
 				continue
 			}
-			t := k.term(p)
+			t := k.epochWorker(p)
 			if t == nil {
 				continue
 			}
@@ -133,11 +133,11 @@ func (k *Keeper) round(ctx context.Context, workers *sync.WaitGroup) time.Durati
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	maps.DeleteFunc(k.terms, func(p *replica.Partition, _ *term) bool { return !led[p] })
+	maps.DeleteFunc(k.terms, func(p *replica.Partition, _ *epochWorker) bool { return !led[p] })
 	return pause
 }
 
-func (t *term) due(topic *metadata.Topic, every time.Duration) (due, busy bool) {
+func (t *epochWorker) due(topic *metadata.Topic, every time.Duration) (due, busy bool) {
 	now, seen := t.o.Now(), t.p.Log().Offsets().LastStable+t.p.Tier().Start
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -150,7 +150,7 @@ func (t *term) due(topic *metadata.Topic, every time.Duration) (due, busy bool) 
 }
 
 // MayLog reports whether the next line about a failure of the store is due. The snapshots of the cluster share this pace.
-func (k *Keeper) MayLog() bool {
+func (k *Uploader) MayLog() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	now := k.o.Now()
@@ -161,7 +161,7 @@ func (k *Keeper) MayLog() bool {
 	return true
 }
 
-func (t *term) report(ctx context.Context, text string, err error) {
+func (t *epochWorker) report(ctx context.Context, text string, err error) {
 	if err == nil || err == tier.ErrReadOnly || ctx.Err() != nil {
 		return
 	}

@@ -3,7 +3,7 @@ package uploader
 import "blumfeld/broker/replica"
 
 // Shed ends the local retention of the records below an offset, if the bucket has them. That rids all replicas of a damage there.
-func (k *Keeper) Shed(p *replica.Partition, offset int64) bool {
+func (k *Uploader) Shed(p *replica.Partition, offset int64) bool {
 	k.mu.Lock()
 	t := k.terms[p]
 	k.mu.Unlock()

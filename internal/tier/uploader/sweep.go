@@ -17,7 +17,7 @@ const (
 	maxSweepRetry = 4
 )
 
-// garbage is what Copy and Sweep tell each other. Keeper.mu guards it.
+// garbage is what Copy and Sweep tell each other. Uploader.mu guards it.
 type garbage struct {
 	manifests, others []string   // commits have dropped them
 	outdated          tier.Stamp // Copy must move the pointer above this stamp
@@ -29,14 +29,14 @@ type garbage struct {
 
 // Sweep deletes the garbage of a partition. It can overlap Copy, so that no upload waits for a deletion. Calls for one partition and leader epoch
 // must not overlap.
-func (k *Keeper) Sweep(ctx context.Context, p *replica.Partition) error {
-	if t := k.term(p); t != nil {
+func (k *Uploader) Sweep(ctx context.Context, p *replica.Partition) error {
+	if t := k.epochWorker(p); t != nil {
 		return t.sweep(ctx)
 	}
 	return nil
 }
 
-func (t *term) sweep(ctx context.Context) error {
+func (t *epochWorker) sweep(ctx context.Context) error {
 	ctx = bucket.WithJob(ctx, bucket.Deletions)
 	t.mu.Lock()
 	g, due := t.garbage, t.listDue()
@@ -56,13 +56,13 @@ func (t *term) sweep(ctx context.Context) error {
 	return err
 }
 
-// listDue needs Keeper.mu.
-func (t *term) listDue() bool {
+// listDue needs Uploader.mu.
+func (t *epochWorker) listDue() bool {
 	now := t.o.Now()
 	return !now.Before(t.sweepAt) && !now.Before(t.sweeping.retryAt)
 }
 
-func (t *term) sweepSoon() {
+func (t *epochWorker) sweepSoon() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if at := t.o.Now().Add(t.o.Interval); at.Before(t.sweepAt) {
@@ -72,7 +72,7 @@ func (t *term) sweepSoon() {
 }
 
 // discard leaves to Sweep what a commit has made garbage.
-func (t *term) discard(manifest tier.Stamp, dropped []tier.Entry) {
+func (t *epochWorker) discard(manifest tier.Stamp, dropped []tier.Entry) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.manifests = append(t.manifests, t.folder.Key(manifest, tier.KindManifest))
@@ -82,7 +82,7 @@ func (t *term) discard(manifest tier.Stamp, dropped []tier.Entry) {
 }
 
 // deleteDropped needs no list. The manifests go first, so that none is left without its objects.
-func (t *term) deleteDropped(ctx context.Context, g garbage) error {
+func (t *epochWorker) deleteDropped(ctx context.Context, g garbage) error {
 	if len(g.manifests) == 0 {
 		return nil
 	}
@@ -93,7 +93,7 @@ func (t *term) deleteDropped(ctx context.Context, g garbage) error {
 }
 
 // deleteOrphans lists the partition's folder, and deletes what interrupted steps have left. `settled` must be from before the call.
-func (t *term) deleteOrphans(ctx context.Context, settled int64) error {
+func (t *epochWorker) deleteOrphans(ctx context.Context, settled int64) error {
 	adopted := t.adopted.Load() // before the pointer is read
 	v, err := t.look()
 	if err != nil || v.at.Live() && (!adopted || v.at.Adopted) || !v.at.Live() && v.policy.Enabled { // Copy comes first
@@ -106,7 +106,7 @@ func (t *term) deleteOrphans(ctx context.Context, settled int64) error {
 	if _, absent := t.o.Bucket.(bucket.Absent); absent && v.at.Off || v.at.Stamp == (tier.Stamp{}) { // the user has given the tier up, or it was never on
 		return nil
 	}
-	s := search{term: t, at: v.at, settled: settled, highest: v.at.Stamp}
+	s := search{epochWorker: t, at: v.at, settled: settled, highest: v.at.Stamp}
 	if err := s.run(ctx); err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func (t *term) deleteOrphans(ctx context.Context, settled int64) error {
 	return nil
 }
 
-func (t *term) outdate(s tier.Stamp) {
+func (t *epochWorker) outdate(s tier.Stamp) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.outdated = higher(t.outdated, s)
@@ -135,7 +135,7 @@ func (t *term) outdate(s tier.Stamp) {
 
 // search is one pass over the folder of a partition.
 type search struct {
-	*term
+	*epochWorker
 	at      tier.Pointer
 	settled int64
 	highest tier.Stamp // of the pointer, and of the objects that no running upload explains

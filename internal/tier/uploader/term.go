@@ -12,9 +12,9 @@ import (
 	"blumfeld/logstore"
 )
 
-// term is one leader epoch of a partition.
-type term struct {
-	*Keeper
+// epochWorker is one leader epoch of a partition.
+type epochWorker struct {
+	*Uploader
 	p        *replica.Partition
 	epoch    int32
 	cluster  string
@@ -30,7 +30,7 @@ type term struct {
 	draft      *tier.Manifest // the last one that this term has written, until the pointer has moved to it
 	inherited  int64          // the records below this offset may have waited in earlier terms
 
-	// Keeper.mu guards these.
+	// Uploader.mu guards these.
 	complete time.Time // all records that were stable at this time are uploaded
 	within   time.Duration
 	behind   bool
@@ -47,23 +47,23 @@ type goal struct {
 	at     time.Time
 }
 
-// term returns nil if this broker does not lead the partition.
-func (k *Keeper) term(p *replica.Partition) *term {
+// epochWorker returns nil if this broker does not lead the partition.
+func (k *Uploader) epochWorker(p *replica.Partition) *epochWorker {
 	if s := p.State(); s.Leader == k.o.NodeID {
 		return k.termIn(p, s)
 	}
 	return nil
 }
 
-func (k *Keeper) termIn(p *replica.Partition, s metadata.PartitionState) *term {
+func (k *Uploader) termIn(p *replica.Partition, s metadata.PartitionState) *epochWorker {
 	cluster := k.o.Controller.Image().ClusterID()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	t := k.terms[p]
 	if t == nil || t.epoch < s.LeaderEpoch {
 		now := k.o.Now()
-		t = &term{
-			Keeper: k, p: p, epoch: s.LeaderEpoch, cluster: cluster, folder: tier.FolderOf(cluster, p.Edition().String(), p.ID()),
+		t = &epochWorker{
+			Uploader: k, p: p, epoch: s.LeaderEpoch, cluster: cluster, folder: tier.FolderOf(cluster, p.Edition().String(), p.ID()),
 			complete: now, garbage: garbage{settled: k.sequence.Load(), sweepAt: now.Add(k.o.Interval), sweepPause: k.o.Interval},
 		}
 		k.terms[p] = t
@@ -87,7 +87,7 @@ type view struct {
 // errOvertaken ends a step whose state is out of date. It is no failure.
 var errOvertaken = errors.New("the partition has changed")
 
-func (t *term) look() (v view, err error) {
+func (t *epochWorker) look() (v view, err error) {
 	image, log := t.o.Set.Image(), t.p.Log()
 	topic, ok := image.TopicByID(t.p.TopicID())
 	if !ok || !t.p.LedLast(t.epoch) {
@@ -123,7 +123,7 @@ func (t *term) look() (v view, err error) {
 }
 
 // measure returns the part of a segment from an offset on.
-func (t *term) measure(log *logstore.Log, s tier.Span, from int64) (tier.Span, error) {
+func (t *epochWorker) measure(log *logstore.Log, s tier.Span, from int64) (tier.Span, error) {
 	if known := t.rest.Load(); known != nil && known.Base == from && known.End == s.End {
 		return *known, nil
 	}
@@ -135,7 +135,7 @@ func (t *term) measure(log *logstore.Log, s tier.Span, from int64) (tier.Span, e
 }
 
 // note updates the status, and returns how long the oldest pending record may have waited.
-func (t *term) note(v view) time.Duration {
+func (t *epochWorker) note(v view) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.within, t.pending = v.policy.Within, bytesOf(v.pending)
@@ -147,24 +147,24 @@ func (t *term) note(v view) time.Duration {
 	return v.now.Sub(t.complete)
 }
 
-func (t *term) owner() tier.Owner {
+func (t *epochWorker) owner() tier.Owner {
 	o := t.o.Controller.Image().TierOwner()
 	o.ReadOnly = o.ReadOnly || t.o.ReadOnly
 	return o
 }
 
-func (t *term) checkOwner(ctx context.Context) error {
+func (t *epochWorker) checkOwner(ctx context.Context) error {
 	return t.owner().Check(ctx, t.o.Bucket, t.cluster)
 }
 
-func (t *term) stamp() tier.Stamp {
+func (t *epochWorker) stamp() tier.Stamp {
 	return tier.Stamp{Generation: t.owner().Generation, LeaderEpoch: int64(t.epoch), BrokerEpoch: max(t.o.BrokerEpoch(), 0), Sequence: t.sequence.Add(1)}
 }
 
 func unchanged(at tier.Pointer) tier.Pointer { return at }
 
 // swap changes the pointer if it still has the stamp `from`, and gives the partition a leader epoch.
-func (t *term) swap(ctx context.Context, from tier.Stamp, epoch int32, edit func(tier.Pointer) tier.Pointer) error {
+func (t *epochWorker) swap(ctx context.Context, from tier.Stamp, epoch int32, edit func(tier.Pointer) tier.Pointer) error {
 	return t.move(ctx, t.p, t.epoch, epoch, ifStamp(from, edit))
 }
 

@@ -12,8 +12,8 @@ import (
 )
 
 // Trim does all work for a partition that needs no bucket, so that a store which hangs does not stop retention.
-func (k *Keeper) Trim(ctx context.Context, p *replica.Partition) error {
-	t := k.term(p)
+func (k *Uploader) Trim(ctx context.Context, p *replica.Partition) error {
+	t := k.epochWorker(p)
 	if t == nil {
 		return nil
 	}
@@ -27,12 +27,12 @@ func (k *Keeper) Trim(ctx context.Context, p *replica.Partition) error {
 }
 
 // overtaken reports whether an error comes from an election or a deletion during the step.
-func (t *term) overtaken(err error) bool {
+func (t *epochWorker) overtaken(err error) bool {
 	return err != nil && (errors.Is(err, errOvertaken) || errors.Is(err, kerr.FencedLeaderEpoch) || errors.Is(err, kerr.OffsetOutOfRange) ||
 		t.p.CheckLeader(t.epoch) != nil)
 }
 
-func (t *term) trim(ctx context.Context) error {
+func (t *epochWorker) trim(ctx context.Context) error {
 	adopted := t.adopted.Load() // before the pointer is read
 	v, err := t.look()
 	if err != nil {
@@ -71,7 +71,7 @@ func (t *term) trim(ctx context.Context) error {
 
 // shared reports whether each broker that can lead the partition would find its uploads. After a time without all proofs, Copy must first
 // compare the pointer with the bucket again: the brokers may have agreed on a store that lacks the uploads of this term.
-func (t *term) shared() bool {
+func (t *epochWorker) shared() bool {
 	image := t.o.Controller.Image()
 	topic, ok := image.TopicByID(t.p.TopicID())
 	if !ok || int(t.p.ID()) >= len(topic.Partitions) || len(image.TierUnproved(topic.Partitions[t.p.ID()].Replicas)) > 0 {
@@ -86,7 +86,7 @@ func (t *term) shared() bool {
 }
 
 // noteCold records the times of the records that have left the disk.
-func (t *term) noteCold(ctx context.Context, v view, start int64) error {
+func (t *epochWorker) noteCold(ctx context.Context, v view, start int64) error {
 	cold := tier.Cold{End: start, Time: v.at.TimeBelow(v.LogStart)}
 	for _, s := range v.local {
 		if s.Base < start {
@@ -119,7 +119,7 @@ func (v view) expires(oldest tier.Span, size int64) bool {
 }
 
 // switchOff records that all objects are garbage: those up to a stamp, and all of this leader epoch, because an upload can be under way.
-func (t *term) switchOff(ctx context.Context, v view, upTo tier.Stamp) error {
+func (t *epochWorker) switchOff(ctx context.Context, v view, upTo tier.Stamp) error {
 	stamp := higher(t.stamp(), upTo)
 	stamp.BrokerEpoch, stamp.Sequence = math.MaxInt64, 0
 	return t.swap(ctx, v.at.Stamp, t.epoch, func(at tier.Pointer) tier.Pointer {

@@ -17,7 +17,7 @@ const (
 	oldestEvery = 4
 )
 
-// task is the state of Copy or of Sweep for one term. Keeper.mu guards it.
+// task is the state of Copy or of Sweep for one term. Uploader.mu guards it.
 type task struct {
 	queued            bool // or running
 	err               error
@@ -25,7 +25,7 @@ type task struct {
 }
 
 // record stores the result of a task. The pause after a failure is as long as the failures have lasted, within limits.
-func (t *term) record(of *task, err error, shortest, longest time.Duration) {
+func (t *epochWorker) record(of *task, err error, shortest, longest time.Duration) {
 	if errors.Is(err, tier.ErrReadOnly) {
 		t.adopted.Store(false)
 	} else if err != nil {
@@ -44,28 +44,28 @@ func (t *term) record(of *task, err error, shortest, longest time.Duration) {
 
 func (t *task) failing() bool { return t.err != nil && !errors.Is(t.err, tier.ErrReadOnly) }
 
-// queue has the terms that wait for a task. Its workers end when it is empty. Keeper.mu guards it.
+// queue has the terms that wait for a task. Its workers end when it is empty. Uploader.mu guards it.
 type queue struct {
-	waiting        []*term
+	waiting        []*epochWorker
 	workers, turns int
 }
 
 // add reports whether the caller must start another worker.
-func (q *queue) add(t *term, most int) (start bool) {
+func (q *queue) add(t *epochWorker, most int) (start bool) {
 	if q.waiting, start = append(q.waiting, t), q.workers < most; start {
 		q.workers++
 	}
 	return start
 }
 
-func (q *queue) take(i int) *term {
+func (q *queue) take(i int) *epochWorker {
 	t := q.waiting[i]
 	q.waiting = slices.Delete(q.waiting, i, i+1)
 	return t
 }
 
 // takeSmallest prefers the term with the fewest pending bytes, so that a new record does not wait for the history of other partitions.
-func (q *queue) takeSmallest() *term {
+func (q *queue) takeSmallest() *epochWorker {
 	if q.turns++; q.turns%oldestEvery == 0 {
 		return q.take(0)
 	}
@@ -79,13 +79,13 @@ func (q *queue) takeSmallest() *term {
 }
 
 // keepsWaiting reports whether a much smaller upload waits for a copier.
-func (t *term) keepsWaiting(pending int64) bool {
+func (t *epochWorker) keepsWaiting(pending int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.ContainsFunc(t.copies.waiting, func(other *term) bool { return other.pending > 0 && other.pending < pending/2 })
+	return slices.ContainsFunc(t.copies.waiting, func(other *epochWorker) bool { return other.pending > 0 && other.pending < pending/2 })
 }
 
-func (t *term) queueCopy(ctx context.Context, workers *sync.WaitGroup) {
+func (t *epochWorker) queueCopy(ctx context.Context, workers *sync.WaitGroup) {
 	most := t.o.Copiers()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -97,7 +97,7 @@ func (t *term) queueCopy(ctx context.Context, workers *sync.WaitGroup) {
 	}
 }
 
-func (k *Keeper) runCopier(ctx context.Context, workers *sync.WaitGroup) {
+func (k *Uploader) runCopier(ctx context.Context, workers *sync.WaitGroup) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for len(k.copies.waiting) > 0 && ctx.Err() == nil {
@@ -117,7 +117,7 @@ func (k *Keeper) runCopier(ctx context.Context, workers *sync.WaitGroup) {
 	k.copies.workers--
 }
 
-func (t *term) queueSweep(ctx context.Context, workers *sync.WaitGroup) {
+func (t *epochWorker) queueSweep(ctx context.Context, workers *sync.WaitGroup) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.sweeping.queued || len(t.manifests) == 0 && !t.listDue() {
@@ -128,7 +128,7 @@ func (t *term) queueSweep(ctx context.Context, workers *sync.WaitGroup) {
 	}
 }
 
-func (k *Keeper) runSweeper(ctx context.Context) {
+func (k *Uploader) runSweeper(ctx context.Context) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for len(k.sweeps.waiting) > 0 && ctx.Err() == nil {

@@ -89,9 +89,9 @@ func TestSweepDuringUploadLeavesItAlone(t *testing.T) {
 	l := filled(t)
 	l.write(6)
 	l.bucket.After(func(_ context.Context, c buckettest.Call) error {
-		if term := l.terms[l.p]; c.Op == buckettest.Put {
-			term.sweepAt = l.now
-			if l.must(l.Sweep(t.Context(), l.p)); term.outdated != (tier.Stamp{}) {
+		if epochWorker := l.terms[l.p]; c.Op == buckettest.Put {
+			epochWorker.sweepAt = l.now
+			if l.must(l.Sweep(t.Context(), l.p)); epochWorker.outdated != (tier.Stamp{}) {
 				t.Errorf("%s counts as an orphan", c.Key)
 			}
 		}
@@ -117,10 +117,10 @@ func TestDamagedManifestKeepsLocalRecords(t *testing.T) {
 }
 
 func TestSmallUploadsGoFirstAndStarveNobody(t *testing.T) {
-	q := queue{waiting: []*term{{pending: 900}, {pending: 800}}}
+	q := queue{waiting: []*epochWorker{{pending: 900}, {pending: 800}}}
 	var got []int64
 	for range 2 * oldestEvery {
-		q.add(&term{pending: 1}, 1)
+		q.add(&epochWorker{pending: 1}, 1)
 		got = append(got, q.takeSmallest().pending)
 	}
 	if want := []int64{1, 1, 1, 900, 1, 1, 1, 800}; !slices.Equal(got, want) {

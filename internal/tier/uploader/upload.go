@@ -15,7 +15,7 @@ import (
 )
 
 // uploadSome adds objects to a manifest. After an error the manifest has those before.
-func (t *term) uploadSome(ctx context.Context, v view, m *tier.Manifest, to int64) error {
+func (t *epochWorker) uploadSome(ctx context.Context, v view, m *tier.Manifest, to int64) error {
 	sent, pending := int64(0), bytesOf(v.pending)
 	if pending >= hurryFrom*int64(t.o.ObjectBytes) {
 		ctx = bucket.WithJob(ctx, bucket.Backlog)
@@ -33,7 +33,7 @@ func (t *term) uploadSome(ctx context.Context, v view, m *tier.Manifest, to int6
 }
 
 // upload adds the next stable batches of one segment, and returns their size.
-func (t *term) upload(ctx context.Context, v view, m *tier.Manifest) (int64, error) {
+func (t *epochWorker) upload(ctx context.Context, v view, m *tier.Manifest) (int64, error) {
 	log := t.p.Log()
 	records, err := log.Read(max(m.End, v.LogStart), v.LastStable, t.o.ObjectBytes, true)
 	defer records.Release()

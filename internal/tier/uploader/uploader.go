@@ -1,7 +1,7 @@
 // Package uploader owns what a leader does for a tiered partition: uploads, retention over both tiers, and the deletion of garbage. It must
 // not know requests, or how records are read back. Package tier has the order of its writes.
 //
-// [Keeper.Copy], [Keeper.Sweep] and [Keeper.Trim] do not wait for each other. They have no timers and goroutines, so the simulation can call them.
+// [Uploader.Copy], [Uploader.Sweep] and [Uploader.Trim] do not wait for each other. They have no timers and goroutines, so the simulation can call them.
 package uploader
 
 import (
@@ -21,7 +21,7 @@ import (
 	"blumfeld/internal/tier"
 )
 
-// Options configures a Keeper.
+// Options configures a Uploader.
 type Options struct {
 	NodeID      int32
 	BrokerEpoch func() int64
@@ -45,34 +45,34 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Keeper serves the tiered partitions that one broker leads.
-type Keeper struct {
+// Uploader serves the tiered partitions that one broker leads.
+type Uploader struct {
 	o        Options
 	sequence atomic.Int64
 	// Uploaded counts the bytes of records, and Failures the calls of Copy and Sweep that have failed.
 	Uploaded, Failures atomic.Int64
 
 	mu    sync.Mutex // also guards the shared fields of the terms
-	terms map[*replica.Partition]*term
+	terms map[*replica.Partition]*epochWorker
 	runner
 }
 
-// New returns a keeper, which does nothing until [Keeper.Apply] gets a tiered topic.
-func New(o Options) *Keeper {
+// New returns a keeper, which does nothing until [Uploader.Apply] gets a tiered topic.
+func New(o Options) *Uploader {
 	if o.ObjectBytes == 0 {
 		o.ObjectBytes = 32 << 20
 	}
 	if o.PageEntries == 0 {
 		o.PageEntries = 64
 	}
-	k := &Keeper{o: o, terms: make(map[*replica.Partition]*term)}
+	k := &Uploader{o: o, terms: make(map[*replica.Partition]*epochWorker)}
 	k.sequence.Store(max(o.Now().UnixMilli(), 0)) // both epochs can repeat after all machines have returned to a snapshot
 	return k
 }
 
 // OwnsStart reports whether a deletion must go through DeleteRecords. That includes a tier that is off, even without a pointer: after a restore
-// the bucket can have a newer manifest, which must not bring deleted records back. The Keeper can be nil.
-func (k *Keeper) OwnsStart(p *replica.Partition) bool {
+// the bucket can have a newer manifest, which must not bring deleted records back. The Uploader can be nil.
+func (k *Uploader) OwnsStart(p *replica.Partition) bool {
 	if k == nil {
 		return false
 	}
@@ -86,7 +86,7 @@ func (k *Keeper) OwnsStart(p *replica.Partition) bool {
 }
 
 // DeleteRecords moves the start of a tiered partition for good. It does not need the bucket.
-func (k *Keeper) DeleteRecords(ctx context.Context, p *replica.Partition, leaderEpoch int32, offset int64) error {
+func (k *Uploader) DeleteRecords(ctx context.Context, p *replica.Partition, leaderEpoch int32, offset int64) error {
 	if offset <= p.Tier().Start {
 		return nil
 	}
@@ -96,13 +96,13 @@ func (k *Keeper) DeleteRecords(ctx context.Context, p *replica.Partition, leader
 	})
 }
 
-func (k *Keeper) move(ctx context.Context, p *replica.Partition, epoch, nextEpoch int32, edit pointerEdit) error {
+func (k *Uploader) move(ctx context.Context, p *replica.Partition, epoch, nextEpoch int32, edit pointerEdit) error {
 	return k.o.Controller.MoveTier(ctx, p.TopicID(), p.ID(), epoch, nextEpoch, k.inEdition(p, edit))
 }
 
 type pointerEdit = func(tier.Pointer) (tier.Pointer, error)
 
-func (k *Keeper) inEdition(p *replica.Partition, edit pointerEdit) pointerEdit {
+func (k *Uploader) inEdition(p *replica.Partition, edit pointerEdit) pointerEdit {
 	return func(at tier.Pointer) (tier.Pointer, error) {
 		if k.o.Controller.Image().Edition(p.TopicID(), p.ID()) != p.Edition() { // after a deletion, the id and the epoch can both return
 			return at, kerr.FencedLeaderEpoch
@@ -124,7 +124,7 @@ type Status struct {
 }
 
 // Status returns the status of all partitions, in no order. It reads no file.
-func (k *Keeper) Status() (all []Status) {
+func (k *Uploader) Status() (all []Status) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	now := k.o.Now()

@@ -91,18 +91,18 @@ func TestTwelveSecondsOfSigns(t *testing.T) {
 	for name, test := range map[string]struct {
 		signs      Signs
 		want       Kind
-		dismissals []Dismissal
+		dismissals []DisconnectScope
 	}{
 		"a single node hangs":      {Signs{DiskHangs: true, Confirmed: true}, DiskHangs, nil},
-		"it hangs and is replaced": {Signs{DiskHangs: true, Heard: true, Probes: []Probe{same, ahead}}, DiskHangs, []Dismissal{Everybody}},
+		"it hangs and is replaced": {Signs{DiskHangs: true, Heard: true, Probes: []Probe{same, ahead}}, DiskHangs, []DisconnectScope{Everybody}},
 		"the store hangs for all":  {Signs{Heard: true, StoreFails: true, Probes: []Probe{same}}, "", nil},
 		"the others are dead":      {Signs{Probes: []Probe{dead, dead}}, "", nil},
 		"it reaches one of two":    {Signs{Probes: []Probe{same, silent}}, "", nil},
-		"it reaches one of four":   {Signs{Probes: []Probe{same, silent, silent, silent}}, Isolated, []Dismissal{RecordUsers, RecordUsers}},
+		"it reaches one of four":   {Signs{Probes: []Probe{same, silent, silent, silent}}, Isolated, []DisconnectScope{RecordUsers, RecordUsers}},
 	} {
 		var self Self
 		var c Conduct
-		var dismissals []Dismissal
+		var dismissals []DisconnectScope
 		test.signs.Passed = time.Second
 		for range 12 {
 			if c = self.Look(test.signs); c.Dismiss != Nobody {

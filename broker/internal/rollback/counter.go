@@ -15,20 +15,20 @@ const (
 
 func markKey(id int32) string { return fmt.Sprintf("%s%d/", marksPrefix, id) }
 
-// mark is what the store has for one broker.
-type mark struct {
+// seenCounter is what the store has for one broker.
+type seenCounter struct {
 	number        int64
 	void          bool
 	written, read int64 // revisions; `written` is 0 without a mark
 }
 
-func readMark(ctx context.Context, s store.Store, id int32) (mark, error) {
+func readMark(ctx context.Context, s store.Store, id int32) (seenCounter, error) {
 	kvs, revision, err := s.Range(ctx, markKey(id))
 	if err != nil || len(kvs) == 0 {
-		return mark{read: revision}, err
+		return seenCounter{read: revision}, err
 	}
 	number, err := strconv.ParseInt(string(kvs[0].Value), 10, 63)
-	return mark{number: number, void: err != nil, written: kvs[0].ModRevision, read: revision}, nil
+	return seenCounter{number: number, void: err != nil, written: kvs[0].ModRevision, read: revision}, nil
 }
 
 // ResetMarks is for a store that node `id` has just filled. Any other broker that returns without being awaited then finds it old.

@@ -10,35 +10,35 @@ import (
 
 const markFile = "broker.mark"
 
-// mark is the highest number in the files markFile. It has its own lock, so that new logs do not wait for its fsync.
-type mark struct {
+// seenCounter is the highest number in the files markFile. It has its own lock, so that new logs do not wait for its fsync.
+type seenCounter struct {
 	mu     sync.Mutex
 	number int64
 }
 
 // Mark returns the highest number that RaiseMark has got, in this run or an earlier one.
 func (v *Inventory) Mark() int64 {
-	v.mark.mu.Lock()
-	defer v.mark.mu.Unlock()
+	v.seenCounter.mu.Lock()
+	defer v.seenCounter.mu.Unlock()
 	for _, d := range v.dirs {
 		if !d.offline() {
 			text, _ := vfs.ReadFile(d.fs, d.file(markFile), 1024) // a file that cannot be read is no evidence
 			if number, err := strconv.ParseInt(string(text), 10, 62); err == nil {
-				v.mark.number = max(v.mark.number, number)
+				v.seenCounter.number = max(v.seenCounter.number, number)
 			}
 		}
 	}
-	return v.mark.number
+	return v.seenCounter.number
 }
 
 // RaiseMark writes a number to the directories, unless they have a higher one. It can run at any time.
 func (v *Inventory) RaiseMark(number int64) (err error) {
-	v.mark.mu.Lock()
-	defer v.mark.mu.Unlock()
-	if number <= v.mark.number {
+	v.seenCounter.mu.Lock()
+	defer v.seenCounter.mu.Unlock()
+	if number <= v.seenCounter.number {
 		return nil
 	}
-	v.mark.number = number
+	v.seenCounter.number = number
 	for _, d := range v.dirs {
 		if !d.offline() {
 			err = errors.Join(err, vfs.WriteFileAtomic(d.fs, d.Path(), d.file(markFile), strconv.AppendInt(nil, number, 10)))

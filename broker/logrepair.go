@@ -11,7 +11,7 @@ import (
 func (n *node) addMender(deps *api.Deps, live *settings.Live) *logrepair.Mender {
 	m := logrepair.New(logrepair.Options{
 		NodeID: deps.NodeID, Set: deps.Partitions, Controller: n.controller, Settings: live.Topic, Connect: n.cluster.Peers().Broker,
-		Damaged: n.dirs.Damaged(), Shed: n.keeper.Shed, Logger: n.Logger,
+		Damaged: n.dirs.Damaged(), Shed: n.uploader.Shed, Logger: n.Logger,
 	})
 	deps.Operations[rpc.CheckLog] = m.Serve
 	n.self.Checks = append(n.self.Checks, m.AddFindings)

@@ -17,7 +17,7 @@ func TestMarksOfAllAges(t *testing.T) {
 		t.Fatalf("%d marks up to %d", len(marks), end)
 	}
 	for _, age := range []int64{30, 300, 3600} {
-		if !slices.ContainsFunc(marks, func(m Mark) bool { return day-m.Offset <= age && day-m.Offset >= age/6 }) {
+		if !slices.ContainsFunc(marks, func(m WriteTime) bool { return day-m.Offset <= age && day-m.Offset >= age/6 }) {
 			t.Errorf("no mark for the last %d s: %v", age, marks)
 		}
 	}

@@ -11,21 +11,23 @@ func TestProbation(t *testing.T) {
 	type step struct {
 		m       *raftpb.Message
 		patient bool
-		want    verdict
+		want    messageAction
 	}
-	heartbeat := func(term, commit uint64, want verdict) step {
+	heartbeat := func(term, commit uint64, want messageAction) step {
 		return step{&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Term: &term, Commit: &commit}, true, want}
 	}
-	plain := func(kind raftpb.MessageType, want verdict) step {
+	plain := func(kind raftpb.MessageType, want messageAction) step {
 		return step{&raftpb.Message{Type: &kind, Term: new(uint64(7))}, true, want}
 	}
-	vote := func(from, term, index uint64, patient bool, want verdict) step {
+	vote := func(from, term, index uint64, patient bool, want messageAction) step {
 		return step{&raftpb.Message{Type: raftpb.MsgPreVote.Enum(), From: &from, LogTerm: &term, Index: &index}, patient, want}
 	}
-	answer := func(kind raftpb.MessageType, from uint64, reject, patient bool, want verdict) step {
+	answer := func(kind raftpb.MessageType, from uint64, reject, patient bool, want messageAction) step {
 		return step{&raftpb.Message{Type: &kind, From: &from, Reject: &reject}, patient, want}
 	}
-	agrees := func(from uint64, want verdict) step { return answer(raftpb.MsgPreVoteResp, from, false, true, want) }
+	agrees := func(from uint64, want messageAction) step {
+		return answer(raftpb.MsgPreVoteResp, from, false, true, want)
+	}
 	for name, steps := range map[string][]step{
 		"restart":                          {plain(raftpb.MsgApp, drop), heartbeat(5, 40, deliver), plain(raftpb.MsgApp, deliver)},
 		"new leader":                       {heartbeat(7, 0, deliver), plain(raftpb.MsgApp, deliver), heartbeat(7, 40, deliver)},
@@ -44,7 +46,7 @@ func TestProbation(t *testing.T) {
 		"refusal":                          {answer(raftpb.MsgPreVoteResp, 3, true, true, deliver), answer(raftpb.MsgVoteResp, 2, false, true, drop)},
 		"own election with a silent voter": {agrees(2, drop), answer(raftpb.MsgPreVoteResp, 2, false, false, deliver)},
 	} {
-		p := probation{term: 5, others: 2, candidates: make(map[uint64]logEnd)}
+		p := staleDiskCheck{term: 5, others: 2, candidates: make(map[uint64]logEnd)}
 		for i, s := range steps {
 			if got := p.judge(s.m, logEnd{5, 40}, s.patient); got != s.want {
 				t.Errorf("%s: message %d gets the verdict %d, want %d", name, i, got, s.want)

@@ -18,8 +18,8 @@ func (s *stranger) Close() error               { s.closed = true; return nil }
 
 func TestFloodEvictsOnlyItsOwnOldestConnections(t *testing.T) {
 	for _, sends := range []int{0, 500 << 10} {
-		var l lobby
-		var flood []*guest
+		var l pendingConns
+		var flood []*pendingConn
 		slow, buf := l.enter(&stranger{host: 1}), make([]byte, sends)
 		for range 5000 {
 			g := l.enter(&stranger{host: 2})

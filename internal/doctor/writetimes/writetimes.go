@@ -10,25 +10,25 @@ import (
 
 const maxMarks = 12
 
-// Mark says when a record was written.
-type Mark struct{ UnixMilli, Offset int64 }
+// WriteTime says when a record was written.
+type WriteTime struct{ UnixMilli, Offset int64 }
 
 // Trail is safe for concurrent use, and its zero value is empty. Of two appends at the same time, it can miss one.
 type Trail struct {
 	end   atomic.Int64
-	marks atomic.Pointer[[]Mark] // never changed in place
+	marks atomic.Pointer[[]WriteTime] // never changed in place
 }
 
 // Add notes an append. It sets a mark if the last one is older than `every`.
 func (t *Trail) Add(now time.Time, every time.Duration, base, end int64) {
 	t.end.Store(end)
 	if marks, _ := t.Marks(); marks == nil || now.UnixMilli()-marks[len(marks)-1].UnixMilli >= every.Milliseconds() {
-		t.marks.Store(new(thinned(slices.Concat(marks, []Mark{{now.UnixMilli(), base}}))))
+		t.marks.Store(new(thinned(slices.Concat(marks, []WriteTime{{now.UnixMilli(), base}}))))
 	}
 }
 
 // thinned drops the mark that leaves the smallest gap for its age.
-func thinned(marks []Mark) []Mark {
+func thinned(marks []WriteTime) []WriteTime {
 	if len(marks) <= maxMarks {
 		return marks
 	}
@@ -45,7 +45,7 @@ func thinned(marks []Mark) []Mark {
 }
 
 // Marks returns the marks, the oldest first, and the offset after the last record.
-func (t *Trail) Marks() (marks []Mark, end int64) {
+func (t *Trail) Marks() (marks []WriteTime, end int64) {
 	if p := t.marks.Load(); p != nil {
 		marks = *p
 	}

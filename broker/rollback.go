@@ -10,9 +10,9 @@ import (
 	"blumfeld/internal/lib/background"
 )
 
-// joinAsWitness registers a broker that notices it if the metadata of its cluster is older than what it has seen.
-func (n *node) joinAsWitness(ctx context.Context, b cluster.Broker) error {
-	w := &rollback.Witness{
+// joinAndDetectRollback registers a broker that notices it if the metadata of its cluster is older than what it has seen.
+func (n *node) joinAndDetectRollback(ctx context.Context, b cluster.Broker) error {
+	w := &rollback.Detector{
 		NodeID: settings.NodeID(n.Values), Controller: n.controller, Store: n.store, Inventory: n.dirs.Inventory, Fail: n.fail, Now: n.Now, Logger: n.Logger,
 	}
 	if !n.cluster.Alone() {

@@ -15,15 +15,15 @@ import (
 	"blumfeld/logstore/vfs"
 )
 
-// gift is what a node that joins gets from the cluster, so that one configuration of a client fits all brokers.
-type gift struct {
+// joinSecrets is what a node that joins gets from the cluster, so that one configuration of a client fits all brokers.
+type joinSecrets struct {
 	Authority string `json:"authority"` // with its key
 	Password  string `json:"password"`
 	// Tentative is true while the node may still give up this authority for that of another member.
 	Tentative bool `json:"tentative,omitempty"`
 }
 
-func parseGift(data []byte) (g gift, err error) {
+func parseGift(data []byte) (g joinSecrets, err error) {
 	if err = json.Unmarshal(data, &g); err == nil {
 		_, err = tls.X509KeyPair([]byte(g.Authority), []byte(g.Authority))
 	}
@@ -33,14 +33,14 @@ func parseGift(data []byte) (g gift, err error) {
 	return g, nil
 }
 
-func (s *Site) own() gift {
+func (s *Site) own() joinSecrets {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return gift{s.authority.KeyPEM() + s.authority.CertificatePEM(), s.password, s.newAuthority}
+	return joinSecrets{s.authority.KeyPEM() + s.authority.CertificatePEM(), s.password, s.newAuthority}
 }
 
-// gift is broker.JoinOptions.Gift.
-func (s *Site) gift() ([]byte, error) { return json.Marshal(s.own()) }
+// joinSecrets is broker.JoinOptions.Gift.
+func (s *Site) joinSecrets() ([]byte, error) { return json.Marshal(s.own()) }
 
 // Receive returns broker.JoinOptions.Receive. It writes the files that Open would otherwise create.
 func Receive(v config.Values, files vfs.FS, logger *slog.Logger) func([]byte) error {
@@ -64,7 +64,7 @@ func Receive(v config.Values, files vfs.FS, logger *slog.Logger) func([]byte) er
 }
 
 // take writes the password last. So after a crash the next start still sees that it needs the gift.
-func (s *Site) take(g gift) error {
+func (s *Site) take(g joinSecrets) error {
 	if err := s.write(authorityFile, g.Authority); err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (s *Site) take(g gift) error {
 }
 
 // adopt is `take` for a site that has its certificate already.
-func (s *Site) adopt(g gift) error {
+func (s *Site) adopt(g joinSecrets) error {
 	own := s.own()
 	s.logger.Warn("this broker takes the files for clients from another member", "authority", g.Authority != own.Authority, "password", g.Password != own.Password)
 	if err := s.take(g); err != nil {

@@ -26,7 +26,7 @@ import (
 	"blumfeld/internal/tier/catalog"
 )
 
-// Options configures a Steward.
+// Options configures a Manager.
 type Options struct {
 	NodeID     int32
 	Values     func() config.Values
@@ -40,8 +40,8 @@ type Options struct {
 	Logger     *slog.Logger
 }
 
-// Steward serves one broker.
-type Steward struct {
+// Manager serves one broker.
+type Manager struct {
 	o       Options
 	cluster catalog.Cluster
 	jobs    [3]job  // apart, so that none waits for another
@@ -75,8 +75,8 @@ type job struct {
 }
 
 // New returns a steward, which begins with the first Apply.
-func New(o Options) *Steward {
-	s := &Steward{o: o, cluster: catalog.Cluster{Bucket: o.Bucket, ID: o.Controller.Image().ClusterID()}, needless: make(map[string][]string)}
+func New(o Options) *Manager {
+	s := &Manager{o: o, cluster: catalog.Cluster{Bucket: o.Bucket, ID: o.Controller.Image().ClusterID()}, needless: make(map[string][]string)}
 	s.jobs = [...]job{
 		uploading: {failure: "cannot upload the snapshots from which the cluster could come back", share: bucket.Snapshots, round: s.upload},
 		pruning:   {failure: "cannot delete old snapshots", share: bucket.Deletions, round: s.prune},
@@ -86,7 +86,7 @@ func New(o Options) *Steward {
 }
 
 // Apply follows the images that the set has applied. s can be nil.
-func (s *Steward) Apply(image *metadata.Image) {
+func (s *Manager) Apply(image *metadata.Image) {
 	if s == nil || image.Format() < metadata.Format5 {
 		return
 	}
@@ -123,7 +123,7 @@ func (j *job) wake() {
 }
 
 // Stop ends all jobs for good, and waits for them.
-func (s *Steward) Stop() {
+func (s *Manager) Stop() {
 	s.mu.Lock()
 	s.stopped = true
 	s.mu.Unlock()
@@ -144,7 +144,7 @@ type Status struct {
 }
 
 // Status sends no request. s can be nil.
-func (s *Steward) Status() Status {
+func (s *Manager) Status() Status {
 	if s == nil {
 		return Status{}
 	}
@@ -161,9 +161,9 @@ func (s *Steward) Status() Status {
 	return status
 }
 
-func (s *Steward) period() time.Duration { return config.Millis(config.TierUploadMs.Of(s.o.Values())) }
+func (s *Manager) period() time.Duration { return config.Millis(config.TierUploadMs.Of(s.o.Values())) }
 
-func (s *Steward) run(ctx context.Context, j *job) {
+func (s *Manager) run(ctx context.Context, j *job) {
 	const shortest, longestRetry = time.Second, 30 * time.Second
 	pause := s.period()
 	for next := time.After(pause); ; {
@@ -189,7 +189,7 @@ func (s *Steward) run(ctx context.Context, j *job) {
 var errSkip = errors.New("the snapshot is skipped")
 
 // note stores the result of a round.
-func (s *Steward) note(j *job, err error) (failing time.Duration, again bool) {
+func (s *Manager) note(j *job, err error) (failing time.Duration, again bool) {
 	deposed := errors.Is(err, tier.ErrTakenOver)
 	if errors.Is(err, tier.ErrReadOnly) {
 		err = nil
@@ -207,11 +207,11 @@ func (s *Steward) note(j *job, err error) (failing time.Duration, again bool) {
 }
 
 // presides reports whether this broker works for the whole cluster. Rebuilt metadata first waits for the topics of all brokers.
-func (s *Steward) presides(image *metadata.Image) bool {
+func (s *Manager) presides(image *metadata.Image) bool {
 	return image.ControllerID() == s.o.NodeID && len(image.AwaitedBrokers()) == 0
 }
 
-func (s *Steward) clean(ctx context.Context, image *metadata.Image) (err error) {
+func (s *Manager) clean(ctx context.Context, image *metadata.Image) (err error) {
 	var unknown []string
 	var strays []catalog.Stray
 	if s.presides(image) {
@@ -231,7 +231,7 @@ func (s *Steward) clean(ctx context.Context, image *metadata.Image) (err error) 
 }
 
 // prune deletes the snapshots that newer ones have made needless.
-func (s *Steward) prune(ctx context.Context, _ *metadata.Image) error {
+func (s *Manager) prune(ctx context.Context, _ *metadata.Image) error {
 	s.mu.Lock()
 	needless := maps.Clone(s.needless)
 	s.mu.Unlock()
@@ -248,12 +248,12 @@ func (s *Steward) prune(ctx context.Context, _ *metadata.Image) error {
 	return failed
 }
 
-func (s *Steward) janitor() catalog.Janitor {
+func (s *Manager) janitor() catalog.Janitor {
 	return catalog.Janitor{Cluster: s.cluster, Controller: s.o.Controller, ReadOnly: config.TierReadOnly.Of(s.o.Values())}
 }
 
 // Strays returns those in the bucket, if this broker looks for them. It sends no request. s can be nil.
-func (s *Steward) Strays() []catalog.Stray {
+func (s *Manager) Strays() []catalog.Stray {
 	if s == nil {
 		return nil
 	}
@@ -263,7 +263,7 @@ func (s *Steward) Strays() []catalog.Stray {
 }
 
 // DeleteStray deletes one of Strays.
-func (s *Steward) DeleteStray(ctx context.Context, stray catalog.Stray) error {
+func (s *Manager) DeleteStray(ctx context.Context, stray catalog.Stray) error {
 	if err := s.janitor().DeleteStray(ctx, stray); err != nil {
 		return err
 	}
