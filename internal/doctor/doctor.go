@@ -1,7 +1,3 @@
-// Package doctor owns the judgement of what applications do wrong, and the remedies. It must not know connections, clocks, terminals or the
-// inside of a broker. Whether the cluster itself is well is the business of package status.
-//
-// A problem does harm now. What a correct application can also do is at most advice.
 package doctor
 
 import (

@@ -1,5 +1,3 @@
-// Package fault owns the language of fault rules: their words, which the command and HTTP share, and their JSON. It must not know how a broker
-// applies a rule.
 package fault
 
 import (

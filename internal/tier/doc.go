@@ -24,4 +24,25 @@
 //     store. Followers only follow this start.
 //
 // No step needs a conditional write in the bucket, which some stores ignore.
+//
+// # Packages
+//
+//   - uploader: a leader's uploads, retention over both tiers, and garbage.
+//   - reader: downloads and their cache.
+//   - identity: a broker's proof that its store is the cluster's.
+//   - catalog: the owners, snapshots and topics in a bucket, and the objects of deleted topics.
+//   - snapshots: what the snapshots of a cluster contain, and when they are uploaded.
+//
+// # Where it meets the rest
+//
+//   - broker/tier*.go builds the parts: addTier, addReader, addProver and addSnapshots.
+//   - broker/settings/tier.go turns properties into an uploader.Policy.
+//   - api.Deps.Tier gives the handlers the uploader, and broker/api/remote.go lets requests wait for downloads.
+//   - replica.Remote is the interface through which a partition reads from the bucket.
+//   - broker/replica/tier.go makes a log continue the pointer.
+//   - logstore/tier.go gives the uploader a log's extents, producers and aborted transactions.
+//   - controller/tier*.go stores pointers (MoveTier) and proofs (ProveTier), and keeps the list of deleted topics.
+//   - broker/repair/tier*.go and take_over.go bring a cluster back from its bucket.
+//   - broker/internal/selfcheck/tier*.go and broker/metrics/tier.go report the state.
+//   - internal/bucket is the store.
 package tier
