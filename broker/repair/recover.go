@@ -35,19 +35,10 @@ func Recover(ctx context.Context, o Options, out io.Writer) error {
 func (o Options) rebuild(ctx context.Context, file *metadata.Image, out io.Writer, fill func(context.Context, *stopped) error) (err error) {
 	n := newStopped(o)
 	defer n.close(&err)
-	if err := n.dirs.Open(logstore.OpenDir); err != nil {
+	if err := n.checkDirs(file); err != nil {
 		return err
 	}
-	n.dirs.ReadInventory(true)
-	if err := n.dirs.Inventory.CheckRebuild(n.dirs.ClusterID()); err != nil {
-		return err
-	}
-	if file != nil { // the backup of another cluster must change nothing
-		if err := n.dirs.CheckClusterID(file.ClusterID(), false); err != nil {
-			return err
-		}
-	}
-	back, err := n.findCluster(ctx, file, out)
+	restore, err := n.findCluster(ctx, file, out)
 	if err != nil {
 		return err
 	}
@@ -60,54 +51,65 @@ func (o Options) rebuild(ctx context.Context, file *metadata.Image, out io.Write
 	case err != nil:
 		return err
 	}
-	if back != nil {
-		err = back.fill(ctx, fill)
-	} else {
-		err = fill(ctx, n)
+	if restore != nil {
+		return restore.rebuild(ctx, fill)
 	}
+	if err := fill(ctx, n); err != nil {
+		return err
+	}
+	if err := n.startFilled(ctx); err != nil {
+		return err
+	}
+	f, others, err := n.readLogs(ctx, out)
 	if err != nil {
 		return err
-	}
-	if err := n.startController(ctx, cmp.Or(n.dirs.ClusterID(), n.dirs.Inventory.Owner())); err != nil {
-		return err
-	}
-	if err := n.dirs.CheckClusterID(n.controller.Image().ClusterID(), true); err != nil {
-		return err
-	}
-	if back != nil {
-		if err := back.bringSchemas(ctx); err != nil {
-			return err
-		}
-	}
-	f := findings{epochs: make(map[controller.TopicRef][]int32), producers: make(map[int64]int16), shares: make(shareProgress)}
-	if err := f.read(ctx, n, out); err != nil {
-		return err
-	}
-	if err := f.readFutures(ctx, n, out); err != nil {
-		return err
-	}
-	f.histories = n.dirs.Histories()
-	others := n.otherBrokers()
-	if err := f.chooseTopics(ctx, n.controller, out); err != nil {
-		return err
-	}
-	if back != nil {
-		if err := back.bringTopics(ctx, &f); err != nil {
-			return err
-		}
-		if back.alone {
-			others = n.otherBrokers()
-		}
 	}
 	adopted, err := f.reconcile(ctx, n.Values, n.controller, len(others) > 0)
 	if err != nil {
 		return err
 	}
-	if back != nil {
-		if err := cmp.Or(back.bringOffsets(ctx, &f, len(others) > 0), back.settle(ctx)); err != nil {
-			return err
-		}
+	return n.endRebuild(ctx, f, adopted, others, out)
+}
+
+// checkDirs opens the log directories, and returns an error if they do not allow a rebuild.
+func (n *stopped) checkDirs(file *metadata.Image) error {
+	if err := n.dirs.Open(logstore.OpenDir); err != nil {
+		return err
 	}
+	n.dirs.ReadInventory(true)
+	if err := n.dirs.Inventory.CheckRebuild(n.dirs.ClusterID()); err != nil {
+		return err
+	}
+	if file != nil { // the backup of another cluster must change nothing
+		return n.dirs.CheckClusterID(file.ClusterID(), false)
+	}
+	return nil
+}
+
+// startFilled starts the controller on the filled store, which must belong to the cluster of the log directories.
+func (n *stopped) startFilled(ctx context.Context) error {
+	if err := n.startController(ctx, cmp.Or(n.dirs.ClusterID(), n.dirs.Inventory.Owner())); err != nil {
+		return err
+	}
+	return n.dirs.CheckClusterID(n.controller.Image().ClusterID(), true)
+}
+
+// readLogs collects the facts from the logs, and leaves one topic for each name. `others` includes the brokers of the topics that it drops.
+func (n *stopped) readLogs(ctx context.Context, out io.Writer) (f *findings, others []int32, err error) {
+	f = &findings{epochs: make(map[controller.TopicRef][]int32), producers: make(map[int64]int16), shares: make(shareProgress)}
+	if err := f.read(ctx, n, out); err != nil {
+		return nil, nil, err
+	}
+	if err := f.readFutures(ctx, n, out); err != nil {
+		return nil, nil, err
+	}
+	f.histories = n.dirs.Histories()
+	others = n.otherBrokers()
+	return f, others, f.chooseTopics(ctx, n.controller, out)
+}
+
+// endRebuild adjusts the coordinators' state to the logs, marks the metadata as complete, and prints the result.
+func (n *stopped) endRebuild(ctx context.Context, f *findings, adopted []string, others []int32, out io.Writer) error {
 	image := n.controller.Image()
 	shares := f.shares.groups(func(topic [16]byte) bool { _, ok := image.TopicByID(topic); return ok })
 	if err := group.RecoverShares(ctx, n.store, func(id string) int32 { return api.OffsetsPartition(n.Values, image, id) }, shares); err != nil {
@@ -145,9 +147,6 @@ func (o Options) rebuild(ctx context.Context, file *metadata.Image, out io.Write
 	}
 	if unknown := n.dirs.Inventory.Unknown(n.controller.Image()); len(unknown) > 0 {
 		fmt.Fprintf(out, "not rebuilt, because their folders are missing, or their topics were deleted: %s\n", strings.Join(unknown, ", "))
-	}
-	if back != nil {
-		return back.report(&f)
 	}
 	return nil
 }

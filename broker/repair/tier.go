@@ -74,6 +74,40 @@ func (n *stopped) findCluster(ctx context.Context, file *metadata.Image, out io.
 	return c, nil
 }
 
+// rebuild continues Options.rebuild. It has the same steps for the logs, and those for the bucket between them.
+func (c *tierRestore) rebuild(ctx context.Context, fill func(context.Context, *stopped) error) error {
+	if err := c.fill(ctx, fill); err != nil {
+		return err
+	}
+	if err := c.startFilled(ctx); err != nil {
+		return err
+	}
+	if err := c.bringSchemas(ctx); err != nil {
+		return err
+	}
+	f, others, err := c.readLogs(ctx, c.out)
+	if err != nil {
+		return err
+	}
+	if err := c.bringTopics(ctx, f); err != nil {
+		return err
+	}
+	if c.alone {
+		others = c.otherBrokers()
+	}
+	adopted, err := f.reconcile(ctx, c.Values, c.controller, len(others) > 0)
+	if err != nil {
+		return err
+	}
+	if err := cmp.Or(c.bringOffsets(ctx, f, len(others) > 0), c.settle(ctx)); err != nil {
+		return err
+	}
+	if err := c.endRebuild(ctx, f, adopted, others, c.out); err != nil {
+		return err
+	}
+	return c.report(f)
+}
+
 func (o Options) ownCluster(ctx context.Context, id string) (c catalog.Cluster, exists bool, err error) {
 	switch c = (catalog.Cluster{Bucket: o.Bucket, ID: id}); {
 	case o.Files.TakeOver && config.TierReadOnly.Of(o.Values):
