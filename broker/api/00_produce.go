@@ -39,11 +39,19 @@ type pending = replica.Pending[*kmsg.ProduceResponseTopicPartition]
 func produce(ctx context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.ProduceRequest)
 	out := in.ResponseKind().(*kmsg.ProduceResponse)
+	leaders := &newLeaders{d: d, r: r}
+	waits, failed := appendBatches(ctx, d, r, in, out, leaders)
+	if in.Acks == 0 {
+		return replyWithoutAcks(waits, failed)
+	}
+	return replyAfterAcks(r, in, out, leaders, waits)
+}
+
+// appendBatches appends the batches of a request, and fills in the response. It returns the batches that the reply must wait for, and the
+// error of the last partition that has failed.
+func appendBatches(ctx context.Context, d *Deps, r *Request, in *kmsg.ProduceRequest, out *kmsg.ProduceResponse, leaders *newLeaders) (waits []pending, failed error) {
 	// The response leaves out topics without partitions.
 	out.Topics = make([]kmsg.ProduceResponseTopic, 0, len(in.Topics))
-	leaders := &newLeaders{d: d, r: r}
-	var waits []pending
-	var failed error
 	var schemas schemaCheck
 	if !d.alone() {
 		// A client can learn of a new topic from another broker before this broker knows the topic. If this broker refused the first
@@ -113,25 +121,32 @@ func produce(ctx context.Context, d *Deps, r *Request) Reply {
 			}
 		}
 	}
-	if in.Acks == 0 {
-		if failed != nil {
-			// With acks=0 the client gets no response. Only the closed connection tells the
-			// client that its metadata may be stale.
-			return Reply{Hangup: fmt.Errorf("produce with acks=0 failed: %w", failed)}
-		}
-		if len(waits) == 0 {
-			return Reply{}
-		}
-		return Reply{Wait: func(ctx context.Context) Reply {
-			replica.WaitAll(ctx, in.Acks, waits)
-			for _, w := range waits {
-				if w.Err != nil {
-					return Reply{Hangup: fmt.Errorf("produce with acks=0 failed: %w", w.Err)}
-				}
-			}
-			return Reply{}
-		}}
+	return waits, failed
+}
+
+// replyWithoutAcks ends a request with acks=0.
+func replyWithoutAcks(waits []pending, failed error) Reply {
+	if failed != nil {
+		// With acks=0 the client gets no response. Only the closed connection tells the
+		// client that its metadata may be stale.
+		return Reply{Hangup: fmt.Errorf("produce with acks=0 failed: %w", failed)}
 	}
+	if len(waits) == 0 {
+		return Reply{}
+	}
+	return Reply{Wait: func(ctx context.Context) Reply {
+		replica.WaitAll(ctx, 0, waits)
+		for _, w := range waits {
+			if w.Err != nil {
+				return Reply{Hangup: fmt.Errorf("produce with acks=0 failed: %w", w.Err)}
+			}
+		}
+		return Reply{}
+	}}
+}
+
+// replyAfterAcks sends the response when all batches are acknowledged, or the request's timeout has passed.
+func replyAfterAcks(r *Request, in *kmsg.ProduceRequest, out *kmsg.ProduceResponse, leaders *newLeaders, waits []pending) Reply {
 	out.Brokers = leaders.brokers
 	if len(waits) == 0 {
 		return answer(out)
