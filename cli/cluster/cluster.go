@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -143,15 +142,6 @@ func (p place) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.Partitio
 
 // list makes JSON print [] instead of null.
 func list[T any](values []T) []T { return append([]T{}, values...) }
-
-// some returns the first names of a list that can be too long for a screen.
-func some(names []string) string {
-	const shown = 5
-	if len(names) <= shown {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
-}
 
 // size returns "" for an unknown size.
 func size(bytes int64) string {

@@ -12,6 +12,7 @@ import (
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
 	"blumfeld/internal/lib/units"
+	"blumfeld/internal/status"
 )
 
 const (
@@ -203,7 +204,7 @@ func (m *mover) confirm(ctx context.Context, question string, moves []admin.Move
 	show := func(t *terminal.Terminal) {
 		showPlan(t, moves, rest)
 		if len(blocked) > 0 {
-			t.Printf("Writes with acks=all fail during the move, unless you lower min.insync.replicas: %s\n", some(blocked))
+			t.Printf("Writes with acks=all fail during the move, unless you lower min.insync.replicas: %s\n", status.Some(blocked))
 		}
 	}
 	if m.Yes {

@@ -11,6 +11,7 @@ import (
 	"blumfeld/admin"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/status"
 )
 
 // hangingState is the state of a transaction that no coordinator knows. The other states have Kafka's names.
@@ -66,7 +67,7 @@ func transactionTable(t *terminal.Terminal, rows []transaction) error {
 		} else {
 			timeout = (time.Duration(r.TimeoutMs) * time.Millisecond).String()
 		}
-		table.Row(r.ID, r.State, r.ProducerID, r.Epoch, age, timeout, some(partitions))
+		table.Row(r.ID, r.State, r.ProducerID, r.Epoch, age, timeout, status.Some(partitions))
 	}
 	return table.Flush()
 }
