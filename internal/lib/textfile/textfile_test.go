@@ -1,32 +1,22 @@
 package textfile
 
 import (
-	"encoding/binary"
 	"io"
 	"strings"
 	"testing"
 	"testing/fstest"
-	"unicode/utf16"
 )
-
-func inUTF16(order binary.AppendByteOrder, text string) string {
-	var data []byte
-	for _, unit := range utf16.Encode([]rune(text)) {
-		data = order.AppendUint16(data, unit)
-	}
-	return string(data)
-}
 
 func TestReadFS(t *testing.T) {
 	for data, want := range map[string]string{
-		"ä\r\nb\r":         "ä\nb\n",
-		"\xe4\nb":          "ä\nb",
-		"\ufeffä\n\ufeffb": "ä\nb",
-		inUTF16(binary.LittleEndian, "\ufeffä\r\n"): "ä\n",
-		inUTF16(binary.BigEndian, "ab"):             "ab",
-		"\xff\xfea":                                 "read f: the UTF-16 text ends inside a character; save the file as UTF-8",
-		strings.Repeat("a", 16):                     strings.Repeat("a", 16),
-		strings.Repeat("a", 17):                     "read f: it has more than 16 bytes",
+		"ä\r\nb\r":                     "ä\nb\n",
+		"\xe4\nb":                      "ä\nb",
+		"\ufeffä\n\ufeffb":             "ä\nb",
+		"\xff\xfe\xe4\x00\r\x00\n\x00": "ä\n", // UTF-16LE
+		"\x00a\x00b":                   "ab",  // UTF-16BE
+		"\xff\xfea":                    "read f: the UTF-16 text ends inside a character; save the file as UTF-8",
+		strings.Repeat("a", 16):        strings.Repeat("a", 16),
+		strings.Repeat("a", 17):        "read f: it has more than 16 bytes",
 	} {
 		got, err := ReadFS(fstest.MapFS{"f": {Data: []byte(data)}}, "f", 16, Text)
 		if err != nil {
@@ -49,7 +39,8 @@ func TestReadLine(t *testing.T) {
 	const want = "\u010a\u0a05 pears " // in UTF-16, each of the first two has the byte of LF
 	for _, line := range []string{
 		want + "\n", want + "\r\n", "\ufeff" + want + "\r\n",
-		inUTF16(binary.LittleEndian, "\ufeff"+want+"\r\n"), inUTF16(binary.BigEndian, "\ufeff"+want+"\n"),
+		"\xff\xfe\n\x01\x05\n \x00p\x00e\x00a\x00r\x00s\x00 \x00\r\x00\n\x00", // UTF-16LE
+		"\xfe\xff\x01\n\n\x05\x00 \x00p\x00e\x00a\x00r\x00s\x00 \x00\n",       // UTF-16BE
 	} {
 		in := strings.NewReader(line + "yes")
 		got, err := ReadLine(in, 100)
