@@ -50,7 +50,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	n.reportTier(deps)
 	n.addMirrors(deps, live, brokers, schemas)
 	n.reportMirrors(deps)
-	mender := n.addMender(deps, live)
+	logRepair := n.addLogRepair(deps, live)
 	n.certificates.Apply(live.Apply(n.controller.Image())) // the pages must know which listeners ask for certificates
 	s = n.newServer(deps, func(s *server.Server) http.Handler {
 		return n.pages(s, site, p.set, n.brokerMetrics(p.set, c, brokers), schemas)
@@ -101,7 +101,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 			n.fail(err)
 		}
 	}))
-	n.front.push(background.Go(mender.Run))
+	n.front.push(background.Go(logRepair.Run))
 	err := topics.finish(ctx, settings.RegistrationTimeout(v))
 	return Started{NodeID: settings.NodeID(v), Address: site.address(), Console: site.consoleURL(n.webListeners()), Dirs: v.LogDirs(), Joined: v.Joined()}, err
 }

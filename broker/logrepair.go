@@ -7,8 +7,8 @@ import (
 	"blumfeld/internal/kafka/rpc"
 )
 
-// addMender serves the checks of logs, and adds the damaged ones to the broker's report.
-func (n *node) addMender(deps *api.Deps, live *settings.Live) *logrepair.Mender {
+// addLogRepair serves the checks of logs, and adds the damaged ones to the broker's report.
+func (n *node) addLogRepair(deps *api.Deps, live *settings.Live) *logrepair.Manager {
 	m := logrepair.New(logrepair.Options{
 		NodeID: deps.NodeID, Set: deps.Partitions, Controller: n.controller, Settings: live.Topic, Connect: n.cluster.Peers().Broker,
 		Damaged: n.dirs.Damaged(), Shed: n.uploader.Shed, Logger: n.Logger,

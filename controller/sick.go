@@ -7,7 +7,7 @@ import (
 )
 
 // mayLead returns the test for the brokers that can lead a partition. A sick broker can only if no healthy one has all committed records. So
-// sickness never leaves a partition without a leader, and never causes an unclean election.
+// this rule never leaves a partition without a leader, and never causes an unclean election.
 func mayLead(img *metadata.Image, t *metadata.Topic, p metadata.PartitionState) func(id int32) bool {
 	if slices.ContainsFunc(p.ISR, img.Healthy) || slices.ContainsFunc(p.ELR, img.Healthy) {
 		return withTier(img, t, p, img.Healthy)

@@ -79,27 +79,27 @@ func (a *Account) handle(ctx context.Context, api *API, d *Deps, r *Request) Rep
 		return api.Handle(ctx, d, r)
 	}
 	_, user, _ := strings.Cut(r.Principal, ":")
-	b := &quotaUsage{d: d, account: a, rules: rules, user: user, clientID: r.ClientID}
-	r.quotaUsage = b
+	u := &quotaUsage{d: d, account: a, rules: rules, user: user, clientID: r.ClientID}
+	r.quotaUsage = u
 	reply := api.Handle(ctx, d, r)
 
-	wait := b.charge(quota.RequestTime, 100*d.Now().Sub(r.Received).Seconds())
+	wait := u.charge(quota.RequestTime, 100*d.Now().Sub(r.Received).Seconds())
 	switch in := r.Body.(type) {
 	case *kmsg.ProduceRequest:
 		if in.Acks == 0 {
 			wait = 0 // as in Kafka, because the client would not learn of the pause
 		}
-		wait = max(wait, b.charge(quota.Produce, float64(r.Size)))
+		wait = max(wait, u.charge(quota.Produce, float64(r.Size)))
 	case *kmsg.FetchRequest, *kmsg.ShareFetchRequest:
-		if b.fetches || reply.Wait != nil {
+		if u.fetches || reply.Wait != nil {
 			wait = 0 // see refusesFetch
 		}
 	}
-	b.throttle(wait)
+	u.throttle(wait)
 	if finish := reply.Wait; finish != nil {
-		reply.Wait = func(ctx context.Context) Reply { return b.stamp(finish(ctx)) }
+		reply.Wait = func(ctx context.Context) Reply { return u.stamp(finish(ctx)) }
 	}
-	return b.stamp(reply)
+	return u.stamp(reply)
 }
 
 // isExempt reports whether a request comes from a node, or renews a login. Without authentication, only the client id broker-N shows a node.
@@ -122,7 +122,7 @@ func isExempt(d *Deps, r *Request) bool {
 	return access.May(acl.ClusterAction, acl.Cluster())
 }
 
-// quotaUsage is what one request costs its client. The nil bill, of a request without quotas, limits nothing.
+// quotaUsage is what one request costs its client. It is nil for a request without quotas, and then limits nothing.
 type quotaUsage struct {
 	d              *Deps
 	account        *Account
@@ -132,39 +132,39 @@ type quotaUsage struct {
 	fetches        bool          // refusesFetch has decided
 }
 
-func (b *quotaUsage) share(kind quota.Kind) quota.Share {
-	if b == nil {
+func (u *quotaUsage) share(kind quota.Kind) quota.Share {
+	if u == nil {
 		return quota.Share{}
 	}
-	return b.rules.ForClient(kind, b.user, b.clientID)
+	return u.rules.ForClient(kind, u.user, u.clientID)
 }
 
 // charge counts an amount, and returns how long the client should wait.
-func (b *quotaUsage) charge(kind quota.Kind, amount float64) time.Duration {
-	if b == nil {
+func (u *quotaUsage) charge(kind quota.Kind, amount float64) time.Duration {
+	if u == nil {
 		return 0
 	}
-	return b.d.Meters.Charge(b.share(kind), amount, b.d.Now())
+	return u.d.Meters.Charge(u.share(kind), amount, u.d.Now())
 }
 
 // now returns the beginning for chargeTime. Without quotas it does not read the clock.
-func (b *quotaUsage) now() (now time.Time) {
-	if b != nil {
-		now = b.d.Now()
+func (u *quotaUsage) now() (now time.Time) {
+	if u != nil {
+		now = u.d.Now()
 	}
 	return now
 }
 
 // chargeTime charges work that a Reply.Wait has done. The next request of the client pays for it.
-func (b *quotaUsage) chargeTime(since time.Time) {
-	b.charge(quota.RequestTime, 100*b.now().Sub(since).Seconds())
+func (u *quotaUsage) chargeTime(since time.Time) {
+	u.charge(quota.RequestTime, 100*u.now().Sub(since).Seconds())
 }
 
 // throttle pauses the connection, and makes the response say so.
-func (b *quotaUsage) throttle(wait time.Duration) {
+func (u *quotaUsage) throttle(wait time.Duration) {
 	if wait > 0 {
-		b.wait = max(b.wait, wait)
-		b.account.pause(b.d.Now().Add(wait))
+		u.wait = max(u.wait, wait)
+		u.account.pause(u.d.Now().Add(wait))
 	}
 }
 
@@ -177,17 +177,17 @@ func (r *Request) Throttled() time.Duration {
 }
 
 // stamp sets the throttle time of a response. It rounds up, so that a client that waits is within its quota afterwards.
-func (b *quotaUsage) stamp(reply Reply) Reply {
-	if out, ok := reply.Response.(kmsg.SetThrottleResponse); ok && b.wait > 0 {
-		out.SetThrottle(int32((b.wait + time.Millisecond - 1).Milliseconds()))
+func (u *quotaUsage) stamp(reply Reply) Reply {
+	if out, ok := reply.Response.(kmsg.SetThrottleResponse); ok && u.wait > 0 {
+		out.SetThrottle(int32((u.wait + time.Millisecond - 1).Milliseconds()))
 	}
 	return reply
 }
 
 // fetchBytes lowers the size of a fetch to what the quota allows in one sample of its window. So the pauses of a consumer stay short.
-func (b *quotaUsage) fetchBytes(wanted int) int {
-	if s := b.share(quota.Fetch); s.Limited() {
-		return int(min(float64(wanted), s.Limit*b.d.Meters.Window().Size.Seconds()))
+func (u *quotaUsage) fetchBytes(wanted int) int {
+	if s := u.share(quota.Fetch); s.Limited() {
+		return int(min(float64(wanted), s.Limit*u.d.Meters.Window().Size.Seconds()))
 	}
 	return wanted
 }
@@ -195,18 +195,18 @@ func (b *quotaUsage) fetchBytes(wanted int) int {
 // refusesFetch reports whether a fetch must stay empty, and then throttles the client. As in Kafka, a response has either records or a
 // throttle time. The fetch after the pause is never refused. Otherwise, of the consumers that share a quota, the one that is closest to the
 // broker would get all of it.
-func (b *quotaUsage) refusesFetch(received time.Time) bool {
-	if b == nil {
+func (u *quotaUsage) refusesFetch(received time.Time) bool {
+	if u == nil {
 		return false
 	}
-	b.fetches = true
-	if turn := b.account.swapFetchTurn(time.Time{}); !turn.IsZero() && !received.Before(turn) {
+	u.fetches = true
+	if turn := u.account.swapFetchTurn(time.Time{}); !turn.IsZero() && !received.Before(turn) {
 		return false
 	}
-	wait := max(b.charge(quota.Fetch, 0), b.charge(quota.RequestTime, 0))
+	wait := max(u.charge(quota.Fetch, 0), u.charge(quota.RequestTime, 0))
 	if wait > 0 {
-		b.account.swapFetchTurn(b.d.Now().Add(wait))
-		b.throttle(wait)
+		u.account.swapFetchTurn(u.d.Now().Add(wait))
+		u.throttle(wait)
 	}
 	return wait > 0
 }

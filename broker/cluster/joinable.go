@@ -336,7 +336,7 @@ func (j *Joinable) Sync(ctx context.Context) error {
 // Ready implements Node.
 func (j *Joinable) Ready() error {
 	if j.Alone() {
-		return j.checkup.ready()
+		return j.health.ready()
 	}
 	return j.Member.Ready()
 }

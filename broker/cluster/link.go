@@ -26,7 +26,7 @@ type link struct {
 	interval   time.Duration
 	renewal    time.Duration              // a confirmation that is younger needs no successor yet
 	confirmed  *atomic.Pointer[time.Time] // when the last confirmed heartbeat was sent; nil while the broker is fenced
-	checkup    *checkup
+	health     *healthState
 	logger     *slog.Logger
 
 	peers    map[int32]*peer.Peer // connections to controllers that are or were active, without this node
@@ -50,8 +50,8 @@ func (l *link) Send(ctx context.Context, next func() liveness.Heartbeat) (livene
 	l.unlisted = -1
 	reply, err := l.sendTo(ctx, id, next())
 	if err == nil {
-		l.checkup.heard.Store(true)
-		l.checkup.survey.Store(reply.Survey)
+		l.health.heard.Store(true)
+		l.health.survey.Store(reply.Survey)
 	}
 	switch {
 	case err != nil:

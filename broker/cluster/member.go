@@ -47,7 +47,7 @@ type Member struct {
 	heartbeats *member.Heartbeats // nil before the registration
 	confirmed  atomic.Pointer[time.Time]
 	breaks     peer.Breaks
-	checkup    checkup
+	health     healthState
 
 	ctx     context.Context // ends in Stop
 	cancel  context.CancelFunc
@@ -173,7 +173,7 @@ func (m *Member) register(ctx context.Context, b Broker) error {
 func (m *Member) startHeartbeats(dirs *logdirs.Dirs, serves bool) {
 	interval := settings.HeartbeatInterval(m.opts.Values)
 	m.heartbeats = member.NewHeartbeats(member.HeartbeatOptions{
-		NodeID: m.id, Epoch: m.epoch, Interval: interval, Applied: m.set.Image, FullDir: dirs.Full, Report: m.checkup.report, Logger: m.opts.Logger,
+		NodeID: m.id, Epoch: m.epoch, Interval: interval, Applied: m.set.Image, FullDir: dirs.Full, Report: m.health.report, Logger: m.opts.Logger,
 	})
 	if serves {
 		m.heartbeats.Ready()
@@ -181,7 +181,7 @@ func (m *Member) startHeartbeats(dirs *logdirs.Dirs, serves bool) {
 	l := &link{
 		nodes: m.Peers(), leader: m.store.Leader, controller: m.controller, set: m.set, interval: interval, confirmed: &m.confirmed,
 		logger: m.opts.Logger, peers: make(map[int32]*peer.Peer), unlisted: -1, renewal: settings.SessionTimeout(m.opts.Values) / 5,
-		checkup: &m.checkup,
+		health: &m.health,
 	}
 	m.working.Go(func() {
 		defer l.close()
@@ -288,7 +288,7 @@ func (m *Member) Ready() error {
 		}
 		return nil
 	}
-	if err := m.checkup.ready(); err != nil {
+	if err := m.health.ready(); err != nil {
 		return err
 	}
 	me, ok := m.controller.Image().Broker(m.id)

@@ -36,7 +36,7 @@ type Door struct {
 	maxFrame     int32 // before the login
 	failureDelay time.Duration
 	now          func() time.Time
-	pendingConns pendingConns
+	pending      pendingConns
 	batches      sync.Pool // for the writes of a TLSConn
 	failures     atomic.Int64
 }
@@ -68,21 +68,21 @@ const admitTime = 10 * time.Second
 func (d *Door) Admit(ctx context.Context, nc net.Conn, versions func(*api.Request) api.Reply) (Entry, error) {
 	nc.SetDeadline(time.Now().Add(admitTime))
 	stop := context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })
-	g := d.pendingConns.enter(nc)
-	defer d.pendingConns.leave(g) // also after a panic
-	e, err := d.admit(ctx, g, versions)
+	conn := d.pending.enter(nc)
+	defer d.pending.leave(conn) // also after a panic
+	e, err := d.admit(ctx, conn, versions)
 	switch {
 	case !stop():
 		return Entry{}, ctx.Err()
-	case d.pendingConns.leave(g):
+	case d.pending.leave(conn):
 		return Entry{}, errCrowded
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return Entry{}, fmt.Errorf("the client has sent %d bytes, and has not finished its handshake or login within %v", g.received, admitTime)
+		return Entry{}, fmt.Errorf("the client has sent %d bytes, and has not finished its handshake or login within %v", conn.received, admitTime)
 	case err != nil:
 		return Entry{}, err
 	}
 	nc.SetDeadline(time.Time{})
-	if e.Conn == g {
+	if e.Conn == conn {
 		e.Conn = nc
 	}
 	e.Identity.Node = d.fromNode(e)

@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// lobbyBytes limits the memory of a listener's connections that are not admitted yet.
-	lobbyBytes = 64 << 20
-	// guestBytes is about what such a connection costs beside the bytes that it has sent.
-	guestBytes = 16 << 10
+	// maxPendingBytes limits the memory of a listener's connections that are not admitted yet.
+	maxPendingBytes = 64 << 20
+	// connOverhead is about what such a connection costs beside the bytes that it has sent.
+	connOverhead = 16 << 10
 )
 
-var errCrowded = fmt.Errorf("the connections before their login hold %d MiB, and most of it is for this address", lobbyBytes>>20)
+var errCrowded = fmt.Errorf("the connections before their login hold %d MiB, and most of it is for this address", maxPendingBytes>>20)
 
 // pendingConns has the connections that are passing a door. If they hold too much memory, the host that holds most loses its oldest connection. So a
 // flood from one host does not reach the others, and a new client of the same host is faster than the flood.
@@ -25,94 +25,94 @@ type pendingConns struct {
 	bytes int
 }
 
-// hostConns has the guests from one host.
+// hostConns has the pending connections from one host.
 type hostConns struct {
-	host   string
-	guests list.List // the oldest first
-	bytes  int
+	addr  string
+	conns list.List // the oldest first
+	bytes int
 }
 
-// pendingConn is a connection that counts its bytes while it is in the lobby.
+// pendingConn is a connection that counts its bytes until it is admitted.
 type pendingConn struct {
 	net.Conn
-	pendingConns *pendingConns
-	gone         atomic.Bool
-	received     int // in the lobby; only for the goroutine that reads
+	all      *pendingConns
+	gone     atomic.Bool
+	received int // while pending; only for the goroutine that reads
 
-	// lobby.mu guards these fields.
-	hostConns *hostConns
-	place     *list.Element
-	bytes     int
-	evicted   bool
+	// pendingConns.mu guards these fields.
+	host    *hostConns
+	place   *list.Element
+	bytes   int
+	evicted bool
 }
 
-func (l *pendingConns) enter(nc net.Conn) *pendingConn {
+func (p *pendingConns) enter(nc net.Conn) *pendingConn {
 	host, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
-	l.mu.Lock()
-	if l.hosts == nil {
-		l.hosts = make(map[string]*hostConns)
+	p.mu.Lock()
+	if p.hosts == nil {
+		p.hosts = make(map[string]*hostConns)
 	}
-	if l.hosts[host] == nil {
-		l.hosts[host] = &hostConns{host: host}
+	if p.hosts[host] == nil {
+		p.hosts[host] = &hostConns{addr: host}
 	}
-	g := &pendingConn{Conn: nc, pendingConns: l, hostConns: l.hosts[host]}
-	g.place = g.hostConns.guests.PushBack(g)
-	l.mu.Unlock()
-	l.charge(g, guestBytes)
-	return g
+	c := &pendingConn{Conn: nc, all: p, host: p.hosts[host]}
+	c.place = c.host.conns.PushBack(c)
+	p.mu.Unlock()
+	p.charge(c, connOverhead)
+	return c
 }
 
 // Read implements net.Conn.
-func (g *pendingConn) Read(p []byte) (int, error) {
-	n, err := g.Conn.Read(p)
-	if n > 0 && !g.gone.Load() {
-		g.received += n
-		g.pendingConns.charge(g, 2*n) // buffers grow by doubling
+func (c *pendingConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if n > 0 && !c.gone.Load() {
+		c.received += n
+		c.all.charge(c, 2*n) // buffers grow by doubling
 	}
 	return n, err
 }
 
-func (l *pendingConns) charge(g *pendingConn, bytes int) {
+func (p *pendingConns) charge(c *pendingConn, bytes int) {
 	var evicted []*pendingConn
-	l.mu.Lock()
-	if !g.gone.Load() {
-		g.bytes, g.hostConns.bytes, l.bytes = g.bytes+bytes, g.hostConns.bytes+bytes, l.bytes+bytes
+	p.mu.Lock()
+	if !c.gone.Load() {
+		c.bytes, c.host.bytes, p.bytes = c.bytes+bytes, c.host.bytes+bytes, p.bytes+bytes
 	}
-	for l.bytes > lobbyBytes {
-		oldest := l.largestParty().guests.Front().Value.(*pendingConn)
+	for p.bytes > maxPendingBytes {
+		oldest := p.largestHost().conns.Front().Value.(*pendingConn)
 		oldest.evicted = true
-		l.remove(oldest)
+		p.remove(oldest)
 		evicted = append(evicted, oldest)
 	}
-	l.mu.Unlock()
+	p.mu.Unlock()
 	for _, other := range evicted {
 		other.Close()
 	}
 }
 
-func (l *pendingConns) largestParty() (largest *hostConns) {
-	for _, p := range l.hosts {
-		if largest == nil || p.bytes > largest.bytes {
-			largest = p
+func (p *pendingConns) largestHost() (largest *hostConns) {
+	for _, h := range p.hosts {
+		if largest == nil || h.bytes > largest.bytes {
+			largest = h
 		}
 	}
 	return largest
 }
 
-// leave reports whether the guest was evicted.
-func (l *pendingConns) leave(g *pendingConn) (evicted bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.remove(g)
-	return g.evicted
+// leave reports whether the connection was evicted.
+func (p *pendingConns) leave(c *pendingConn) (evicted bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.remove(c)
+	return c.evicted
 }
 
-func (l *pendingConns) remove(g *pendingConn) {
-	if g.gone.Swap(true) {
+func (p *pendingConns) remove(c *pendingConn) {
+	if c.gone.Swap(true) {
 		return
 	}
-	g.hostConns.bytes, l.bytes = g.hostConns.bytes-g.bytes, l.bytes-g.bytes
-	if g.hostConns.guests.Remove(g.place); g.hostConns.guests.Len() == 0 {
-		delete(l.hosts, g.hostConns.host)
+	c.host.bytes, p.bytes = c.host.bytes-c.bytes, p.bytes-c.bytes
+	if c.host.conns.Remove(c.place); c.host.conns.Len() == 0 {
+		delete(p.hosts, c.host.addr)
 	}
 }

@@ -35,7 +35,7 @@ func TestFloodEvictsOnlyItsOwnOldestConnections(t *testing.T) {
 				open++
 			}
 		}
-		if want := (lobbyBytes - guestBytes) / (guestBytes + 2*sends); open != want {
+		if want := (maxPendingBytes - connOverhead) / (connOverhead + 2*sends); open != want {
 			t.Errorf("%d connections with %d bytes are open, want %d", open, sends, want)
 		}
 		if l.leave(slow) || l.bytes != 0 || len(l.hosts) != 0 {

@@ -8,9 +8,9 @@ import (
 	"blumfeld/logstore/vfs"
 )
 
-const markFile = "broker.mark"
+const counterFile = "broker.mark"
 
-// seenCounter is the highest number in the files markFile. It has its own lock, so that new logs do not wait for its fsync.
+// seenCounter is the highest number in the counterFile of any directory. It has its own lock, so that new logs do not wait for its fsync.
 type seenCounter struct {
 	mu     sync.Mutex
 	number int64
@@ -18,30 +18,30 @@ type seenCounter struct {
 
 // Mark returns the highest number that RaiseMark has got, in this run or an earlier one.
 func (v *Inventory) Mark() int64 {
-	v.seenCounter.mu.Lock()
-	defer v.seenCounter.mu.Unlock()
+	v.seen.mu.Lock()
+	defer v.seen.mu.Unlock()
 	for _, d := range v.dirs {
 		if !d.offline() {
-			text, _ := vfs.ReadFile(d.fs, d.file(markFile), 1024) // a file that cannot be read is no evidence
+			text, _ := vfs.ReadFile(d.fs, d.file(counterFile), 1024) // a file that cannot be read is no evidence
 			if number, err := strconv.ParseInt(string(text), 10, 62); err == nil {
-				v.seenCounter.number = max(v.seenCounter.number, number)
+				v.seen.number = max(v.seen.number, number)
 			}
 		}
 	}
-	return v.seenCounter.number
+	return v.seen.number
 }
 
 // RaiseMark writes a number to the directories, unless they have a higher one. It can run at any time.
 func (v *Inventory) RaiseMark(number int64) (err error) {
-	v.seenCounter.mu.Lock()
-	defer v.seenCounter.mu.Unlock()
-	if number <= v.seenCounter.number {
+	v.seen.mu.Lock()
+	defer v.seen.mu.Unlock()
+	if number <= v.seen.number {
 		return nil
 	}
-	v.seenCounter.number = number
+	v.seen.number = number
 	for _, d := range v.dirs {
 		if !d.offline() {
-			err = errors.Join(err, vfs.WriteFileAtomic(d.fs, d.Path(), d.file(markFile), strconv.AppendInt(nil, number, 10)))
+			err = errors.Join(err, vfs.WriteFileAtomic(d.fs, d.Path(), d.file(counterFile), strconv.AppendInt(nil, number, 10)))
 		}
 	}
 	return err

@@ -10,7 +10,7 @@
 //	broker.epoch    the broker epoch of the last registration in a cluster
 //	broker.dirs     the number of log directories; a user can delete the file to accept that directories are lost
 //	broker.stamp    the directory's id and its stamp; see package disks. Without the file, the id is the one in meta.properties
-//	broker.mark     how new the metadata was that the broker has seen in a cluster; see package hint
+//	broker.mark     how new the metadata was that the broker has seen in a cluster; see package rollback
 //	broker.cluster  the cluster id, only in a new directory whose meta.properties had to stay without it
 //	broker.logs     one line for each log: topic id, partition, topic, and either "log" or a loss. A later line replaces an earlier one
 //

@@ -30,8 +30,8 @@ type Options struct {
 // Inventory is the evidence in the log directories of one broker. Opened, Save and SaveEpoch may run at the same time. All other methods belong to
 // the start.
 type Inventory struct {
-	o           Options
-	seenCounter seenCounter
+	o    Options
+	seen seenCounter
 
 	mu   sync.Mutex // guards the fields below and the files; not held during a call to the metadata store
 	dirs []*directory

@@ -59,9 +59,9 @@ func (n *stopped) findCluster(ctx context.Context, file *metadata.Image, out io.
 			return nil, err
 		}
 	}
-	c := &tierRestore{stopped: n, out: out, file: file, saved: contents{image: new(metadata.Image)}}
+	r := &tierRestore{stopped: n, out: out, file: file, saved: contents{image: new(metadata.Image)}}
 	var exists bool
-	if c.cluster, exists, err = n.ownCluster(ctx, id); err != nil {
+	if r.cluster, exists, err = n.ownCluster(ctx, id); err != nil {
 		return nil, err
 	}
 	if !exists { // with a wrong URL, tiered topics would lose their pointers
@@ -71,7 +71,7 @@ func (n *stopped) findCluster(ctx context.Context, file *metadata.Image, out io.
 		}
 		return nil, nil
 	}
-	return c, nil
+	return r, nil
 }
 
 // rebuild continues Options.rebuild. It has the same steps for the logs, and those for the bucket between them.
@@ -164,54 +164,54 @@ func clock(ms int64) string {
 }
 
 // read takes the bucket over if the user wants that, and then reads it. The manifests come last, so that they cover the most offsets.
-func (c *tierRestore) read(ctx context.Context) (err error) {
-	if c.Files.TakeOver {
-		c.owner, err = c.cluster.TakeOver(ctx)
+func (r *tierRestore) read(ctx context.Context) (err error) {
+	if r.Files.TakeOver {
+		r.owner, err = r.cluster.TakeOver(ctx)
 	} else {
-		c.owner.ReadOnly = true
-		c.owner.Generation, err = c.cluster.Generation(ctx)
+		r.owner.ReadOnly = true
+		r.owner.Generation, err = r.cluster.Generation(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	parts, err := c.cluster.Parts(ctx)
+	parts, err := r.cluster.Parts(ctx)
 	if err != nil {
 		return err
 	}
 	slices.Sort(parts)
 	snapshots, damaged := make([]*catalog.Snapshot, len(parts)), make([][]error, len(parts))
 	if err := bucket.Each(ctx, len(parts), bucket.MaxRequests, func(ctx context.Context, i int) (err error) {
-		snapshots[i], damaged[i], err = c.cluster.Load(ctx, parts[i])
+		snapshots[i], damaged[i], err = r.cluster.Load(ctx, parts[i])
 		return err
 	}); err != nil {
 		return err
 	}
 	for i, s := range snapshots {
-		switch c.damaged = append(c.damaged, damaged[i]...); {
+		switch r.damaged = append(r.damaged, damaged[i]...); {
 		case s == nil:
 		case parts[i] != catalog.MetadataPart:
-			c.parts = append(c.parts, s)
+			r.parts = append(r.parts, s)
 		default:
-			c.snapshot = s
-			if c.saved, err = checkBackup(ctx, bytes.NewReader(s.Body)); err != nil {
+			r.snapshot = s
+			if r.saved, err = checkBackup(ctx, bytes.NewReader(s.Body)); err != nil {
 				return fmt.Errorf("the metadata in the bucket: %w", err)
 			}
 		}
 	}
-	topics, err := c.cluster.TopicsSince(ctx, c.known)
-	c.saved.deletions = slices.DeleteFunc(c.saved.deletions, func(d metadata.TierDeletion) bool { return d.Generation != c.saved.image.TierOwner().Generation })
-	for _, d := range c.saved.deletions {
+	topics, err := r.cluster.TopicsSince(ctx, r.known)
+	r.saved.deletions = slices.DeleteFunc(r.saved.deletions, func(d metadata.TierDeletion) bool { return d.Generation != r.saved.image.TierOwner().Generation })
+	for _, d := range r.saved.deletions {
 		topics = append(topics, catalog.Topic{ID: d.Topic, History: d.History, Deleted: true})
 	}
-	c.topics = catalog.Latest(topics)
+	r.topics = catalog.Latest(topics)
 	return err
 }
 
 // known returns the newer pointer of the snapshot and the backup. That of a cluster which only reads says nothing about the bucket.
-func (c *tierRestore) known(e metadata.Edition, n int32) tier.Pointer {
-	p := c.saved.image.TierIn(e, n)
-	if c.file != nil && !c.file.TierOwner().ReadOnly {
-		if q := c.file.TierIn(e, n); cmp.Or(q.Stamp.Compare(p.Stamp), cmp.Compare(q.Start, p.Start)) > 0 {
+func (r *tierRestore) known(e metadata.Edition, n int32) tier.Pointer {
+	p := r.saved.image.TierIn(e, n)
+	if r.file != nil && !r.file.TierOwner().ReadOnly {
+		if q := r.file.TierIn(e, n); cmp.Or(q.Stamp.Compare(p.Stamp), cmp.Compare(q.Start, p.Start)) > 0 {
 			return q
 		}
 	}
@@ -219,59 +219,59 @@ func (c *tierRestore) known(e metadata.Edition, n int32) tier.Pointer {
 }
 
 // fill fills the store from the snapshot, or else with the command's own function. From then on, a broker refuses an unfinished rebuild.
-func (c *tierRestore) fill(ctx context.Context, own func(context.Context, *stopped) error) error {
-	if err := c.dirs.CheckClusterID(c.cluster.ID, true); err != nil {
+func (r *tierRestore) fill(ctx context.Context, own func(context.Context, *stopped) error) error {
+	if err := r.dirs.CheckClusterID(r.cluster.ID, true); err != nil {
 		return err
 	}
-	for _, dir := range c.dirs.All {
+	for _, dir := range r.dirs.All {
 		for _, found := range dir.Logs() {
-			if !c.HasServed && found.TopicID == [16]byte{} { // an interrupted run has begun it
+			if !r.HasServed && found.TopicID == [16]byte{} { // an interrupted run has begun it
 				if err := dir.MarkStray(found.Topic, found.Partition); err != nil {
 					return err
 				}
 			}
 		}
 	}
-	if err := c.read(ctx); err != nil {
+	if err := r.read(ctx); err != nil {
 		return err
 	}
-	if c.file != nil || c.snapshot == nil {
-		if c.file == nil {
-			fmt.Fprintln(c.out, "the bucket has no snapshot of the metadata")
+	if r.file != nil || r.snapshot == nil {
+		if r.file == nil {
+			fmt.Fprintln(r.out, "the bucket has no snapshot of the metadata")
 		}
-		return own(ctx, c.stopped)
+		return own(ctx, r.stopped)
 	}
-	fmt.Fprintf(c.out, "cluster %s: configurations, users, ACLs and quotas are those uploaded at %s\n", c.cluster.ID, clock(c.snapshot.Time))
-	if c.snapshot.Authorizer && c.Values.Policy() == nil {
-		fmt.Fprintln(c.out, "the cluster had an authorizer: start this node with --secure or with its old properties, or everybody can read everything")
+	fmt.Fprintf(r.out, "cluster %s: configurations, users, ACLs and quotas are those uploaded at %s\n", r.cluster.ID, clock(r.snapshot.Time))
+	if r.snapshot.Authorizer && r.Values.Policy() == nil {
+		fmt.Fprintln(r.out, "the cluster had an authorizer: start this node with --secure or with its old properties, or everybody can read everything")
 	}
-	_, err := metadata.ReadBackup(ctx, bytes.NewReader(c.snapshot.Body), c.store)
+	_, err := metadata.ReadBackup(ctx, bytes.NewReader(r.snapshot.Body), r.store)
 	return err
 }
 
 // part returns the topic of a snapshot, unless this belongs to an earlier one.
-func (c *tierRestore) part(s *catalog.Snapshot) (*metadata.Topic, bool) {
-	t, ok := c.controller.Image().Topic(s.Topic)
+func (r *tierRestore) part(s *catalog.Snapshot) (*metadata.Topic, bool) {
+	t, ok := r.controller.Image().Topic(s.Topic)
 	return t, ok && metadata.FormatID(t.ID) == s.TopicID && s.Partition >= 0 && int(s.Partition) < len(t.Partitions)
 }
 
 // current reports whether a snapshot of a partition belongs to a topic that was not deleted later.
-func (c *tierRestore) current(s *catalog.Snapshot) bool {
-	t, ok := c.saved.image.Topic(s.Topic)
-	return ok && metadata.FormatID(t.ID) == s.TopicID || c.snapshot == nil || s.Time >= c.snapshot.Time
+func (r *tierRestore) current(s *catalog.Snapshot) bool {
+	t, ok := r.saved.image.Topic(s.Topic)
+	return ok && metadata.FormatID(t.ID) == s.TopicID || r.snapshot == nil || s.Time >= r.snapshot.Time
 }
 
 // bringSchemas must run before the logs are read.
-func (c *tierRestore) bringSchemas(ctx context.Context) error {
-	c.alone = c.Values.HasRole("broker") && len(c.Members) == 0 && !c.WasInCluster && (c.file == nil || len(c.otherBrokers()) == 0)
-	for _, s := range c.parts {
-		if id, ok := metadata.ParseID(s.TopicID); ok && s.Topic == metadata.SchemasTopic && c.current(s) {
-			if err := c.restoreSchemas(ctx, schemas{id, s.Body}, io.Discard); err != nil {
+func (r *tierRestore) bringSchemas(ctx context.Context) error {
+	r.alone = r.Values.HasRole("broker") && len(r.Members) == 0 && !r.WasInCluster && (r.file == nil || len(r.otherBrokers()) == 0)
+	for _, s := range r.parts {
+		if id, ok := metadata.ParseID(s.TopicID); ok && s.Topic == metadata.SchemasTopic && r.current(s) {
+			if err := r.restoreSchemas(ctx, schemas{id, s.Body}, io.Discard); err != nil {
 				return err
 			}
 		}
 	}
-	return registry.SkipAllIDs(ctx, c.store)
+	return registry.SkipAllIDs(ctx, r.store)
 }
 
 // write returns when the Image has the changes.
@@ -286,53 +286,53 @@ func (n *stopped) write(ctx context.Context, ops ...store.Op) error {
 }
 
 // settle stores the owner. After damage the user decides again, because an owner deletes what no manifest names.
-func (c *tierRestore) settle(ctx context.Context) error {
-	c.owner.ReadOnly = c.owner.ReadOnly || len(c.damaged) > 0
-	ops := []store.Op{metadata.SetTierOwner(c.owner)}
-	if c.saved.lineage != "" { // a backup can be older than the tier
-		ops = append(ops, store.Put(metadata.TierLineageKey, []byte(c.saved.lineage)))
+func (r *tierRestore) settle(ctx context.Context) error {
+	r.owner.ReadOnly = r.owner.ReadOnly || len(r.damaged) > 0
+	ops := []store.Op{metadata.SetTierOwner(r.owner)}
+	if r.saved.lineage != "" { // a backup can be older than the tier
+		ops = append(ops, store.Put(metadata.TierLineageKey, []byte(r.saved.lineage)))
 	}
-	for _, d := range c.saved.deletions {
-		d.Generation = c.owner.Generation
+	for _, d := range r.saved.deletions {
+		d.Generation = r.owner.Generation
 		ops = append(ops, d.Record())
 	}
-	return c.write(ctx, ops...)
+	return r.write(ctx, ops...)
 }
 
-func (c *tierRestore) report(f *findings) error {
+func (r *tierRestore) report(f *findings) error {
 	var empty []string
-	image := c.controller.Image()
+	image := r.controller.Image()
 	for t := range image.Topics() {
 		hasLogs := f.hasRecords(t)
-		if found := c.topics[t.ID]; c.Values.Topic(t.Configs).RemoteStorage {
+		if found := r.topics[t.ID]; r.Values.Topic(t.Configs).RemoteStorage {
 			complete, more := found.Partitions[0].Complete, ""
 			for n := range t.Partitions {
 				complete = min(complete, found.Partitions[int32(n)].Complete)
 			}
-			if hasLogs || !c.alone {
+			if hasLogs || !r.alone {
 				more = " in the bucket; the logs can have more"
 			}
-			fmt.Fprintf(c.out, "%s: complete up to %s%s\n", t.Name, clock(complete), more)
-		} else if c.alone && !hasLogs && !t.Internal && t.Name != metadata.SchemasTopic {
+			fmt.Fprintf(r.out, "%s: complete up to %s%s\n", t.Name, clock(complete), more)
+		} else if r.alone && !hasLogs && !t.Internal && t.Name != metadata.SchemasTopic {
 			empty = append(empty, t.Name)
 		}
 	}
 	if len(empty) > 0 {
-		fmt.Fprintf(c.out, "not tiered, so empty now: %s\n", strings.Join(empty, ", "))
+		fmt.Fprintf(r.out, "not tiered, so empty now: %s\n", strings.Join(empty, ", "))
 	}
-	if !c.Values.HasRole("broker") {
-		fmt.Fprintln(c.out, "this node is no broker, so it takes no offsets or schemas from the bucket: if all disks are lost, use a node with both roles")
+	if !r.Values.HasRole("broker") {
+		fmt.Fprintln(r.out, "this node is no broker, so it takes no offsets or schemas from the bucket: if all disks are lost, use a node with both roles")
 	}
-	for _, err := range c.damaged {
-		fmt.Fprintln(c.out, err)
+	for _, err := range r.damaged {
+		fmt.Fprintln(r.out, err)
 	}
 	switch {
-	case len(c.damaged) > 0:
-		return fmt.Errorf("%d object(s) are missing or damaged (%w); %w", len(c.damaged), c.damaged[0], ErrIncomplete)
-	case c.owner.ReadOnly:
-		fmt.Fprintln(c.out, "this cluster only reads the bucket, and uploads nothing: unless this is a drill, run `blumfeld recover --tier URL --take-over`")
+	case len(r.damaged) > 0:
+		return fmt.Errorf("%d object(s) are missing or damaged (%w); %w", len(r.damaged), r.damaged[0], ErrIncomplete)
+	case r.owner.ReadOnly:
+		fmt.Fprintln(r.out, "this cluster only reads the bucket, and uploads nothing: unless this is a drill, run `blumfeld recover --tier URL --take-over`")
 	default:
-		fmt.Fprintln(c.out, "this cluster owns the bucket now: start all nodes with the same --tier")
+		fmt.Fprintln(r.out, "this cluster owns the bucket now: start all nodes with the same --tier")
 	}
 	return nil
 }

@@ -20,19 +20,19 @@ import (
 )
 
 // bringOffsets adds the committed offsets and share states of the bucket to the logs of a broker that is alone.
-func (c *tierRestore) bringOffsets(ctx context.Context, f *findings, waits bool) error {
-	if err := rollback.SkipProducers(ctx, c.store, c.controller.Image(), c.Now()); err != nil || !c.alone {
+func (r *tierRestore) bringOffsets(ctx context.Context, f *findings, waits bool) error {
+	if err := rollback.SkipProducers(ctx, r.store, r.controller.Image(), r.Now()); err != nil || !r.alone {
 		return err
 	}
-	image, logs, ends := c.controller.Image(), make(logDirs), make(map[replica.Key]int64)
-	for _, dir := range c.dirs.All {
+	image, logs, ends := r.controller.Image(), make(logDirs), make(map[replica.Key]int64)
+	for _, dir := range r.dirs.All {
 		for _, found := range dir.Logs() {
 			if _, ok := image.TopicByID(found.TopicID); ok {
 				if own, _ := dir.History(found.Topic, found.Partition); own < image.Edition(found.TopicID, found.Partition).History {
 					logs[found] = dir // the start sets it aside
 					continue
 				}
-				log, err := c.openLog(dir, found)
+				log, err := r.openLog(dir, found)
 				if err != nil {
 					return err
 				}
@@ -40,13 +40,13 @@ func (c *tierRestore) bringOffsets(ctx context.Context, f *findings, waits bool)
 			}
 		}
 	}
-	l := lowering{image, ends, c.Now().UnixMilli()}
-	for _, s := range c.parts {
-		t, ok := c.part(s)
+	l := lowering{image, ends, r.Now().UnixMilli()}
+	for _, s := range r.parts {
+		t, ok := r.part(s)
 		if !ok || !t.Internal {
 			continue
 		}
-		log, err := c.logOf(logs, t, s.Partition)
+		log, err := r.logOf(logs, t, s.Partition)
 		if err == nil {
 			err = cmp.Or(l.merge(ctx, log, s.Body, t.Partitions[s.Partition].LeaderEpoch-1), f.shares.read(ctx, log))
 		}
@@ -54,8 +54,8 @@ func (c *tierRestore) bringOffsets(ctx context.Context, f *findings, waits bool)
 			return fmt.Errorf("%s-%d: %w", t.Name, s.Partition, err)
 		}
 	}
-	if waits || !c.HasServed {
-		return c.createLogs(logs)
+	if waits || !r.HasServed {
+		return r.createLogs(logs)
 	}
 	return nil
 }

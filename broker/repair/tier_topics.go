@@ -37,118 +37,118 @@ func dropTopic(ctx context.Context, c *controller.Controller, t *metadata.Topic)
 }
 
 // lastSeen returns the latest time at which a topic is known to have existed.
-func (c *tierRestore) lastSeen(id [16]byte) (ms int64) {
-	if _, ok := c.saved.image.TopicByID(id); ok {
-		ms = c.snapshot.Time
+func (r *tierRestore) lastSeen(id [16]byte) (ms int64) {
+	if _, ok := r.saved.image.TopicByID(id); ok {
+		ms = r.snapshot.Time
 	}
-	for _, p := range c.topics[id].Partitions {
+	for _, p := range r.topics[id].Partitions {
 		ms = max(ms, p.Complete)
 	}
 	return ms
 }
 
 // bringTopics makes the topics of the metadata those of the bucket. As in chooseTopics, one that has logs here always stays.
-func (c *tierRestore) bringTopics(ctx context.Context, f *findings) error {
+func (r *tierRestore) bringTopics(ctx context.Context, f *findings) error {
 	logs := make(map[string][16]byte)
 	for ref := range f.epochs {
 		logs[ref.Name] = ref.ID
 	}
-	for t := range c.controller.Image().Topics() {
-		if found := c.topics[t.ID]; found.Deleted && found.History >= slices.Min(t.Histories()) && logs[t.Name] != t.ID {
-			fmt.Fprintf(c.out, "the topic %s was deleted\n", t.Name)
-			if err := dropTopic(ctx, c.controller, t); err != nil {
+	for t := range r.controller.Image().Topics() {
+		if found := r.topics[t.ID]; found.Deleted && found.History >= slices.Min(t.Histories()) && logs[t.Name] != t.ID {
+			fmt.Fprintf(r.out, "the topic %s was deleted\n", t.Name)
+			if err := dropTopic(ctx, r.controller, t); err != nil {
 				return err
 			}
 		}
 	}
-	for _, found := range slices.SortedFunc(maps.Values(c.topics), func(a, b catalog.Topic) int {
-		return cmp.Or(cmp.Compare(c.lastSeen(b.ID), c.lastSeen(a.ID)), slices.Compare(a.ID[:], b.ID[:]))
+	for _, found := range slices.SortedFunc(maps.Values(r.topics), func(a, b catalog.Topic) int {
+		return cmp.Or(cmp.Compare(r.lastSeen(b.ID), r.lastSeen(a.ID)), slices.Compare(a.ID[:], b.ID[:]))
 	}) {
-		if err := c.bringTopic(ctx, found, logs); err != nil {
+		if err := r.bringTopic(ctx, found, logs); err != nil {
 			return err
 		}
 	}
-	for _, s := range c.parts {
+	for _, s := range r.parts {
 		id, ok := metadata.ParseID(s.TopicID)
-		_, exists := c.controller.Image().Topic(s.Topic)
-		if ok && !exists && c.alone && metadata.IsInternalTopic(s.Topic) && cmp.Or(logs[s.Topic], id) == id {
-			if err := c.addTopic(ctx, s.Topic, id, s.Partitions, settings.ClaimedTopic(c.Values, s.Topic)); err != nil {
+		_, exists := r.controller.Image().Topic(s.Topic)
+		if ok && !exists && r.alone && metadata.IsInternalTopic(s.Topic) && cmp.Or(logs[s.Topic], id) == id {
+			if err := r.addTopic(ctx, s.Topic, id, s.Partitions, settings.ClaimedTopic(r.Values, s.Topic)); err != nil {
 				return err
 			}
 		}
 	}
 	var ops []store.Op
-	for t := range c.controller.Image().Topics() {
-		ops = append(ops, c.rewrite(*t, f)...)
+	for t := range r.controller.Image().Topics() {
+		ops = append(ops, r.rewrite(*t, f)...)
 	}
-	return c.write(ctx, ops...)
+	return r.write(ctx, ops...)
 }
 
 // bringTopic adds a topic that only the bucket has. Of two with one name, the later one wins.
-func (c *tierRestore) bringTopic(ctx context.Context, found catalog.Topic, logs map[string][16]byte) error {
-	image := c.controller.Image()
+func (r *tierRestore) bringTopic(ctx context.Context, found catalog.Topic, logs map[string][16]byte) error {
+	image := r.controller.Image()
 	if _, ok := image.TopicByID(found.ID); ok || found.Deleted || len(found.Partitions) == 0 {
-		c.damaged = append(c.damaged, found.Damaged...)
+		r.damaged = append(r.damaged, found.Damaged...)
 		return nil
 	}
-	if t, ok := c.saved.image.TopicByID(found.ID); ok {
+	if t, ok := r.saved.image.TopicByID(found.ID); ok {
 		found.Name = t.Name
 	}
 	rival, taken := image.Topic(found.Name)
 	var err error = kerr.TopicAlreadyExists
-	if cmp.Or(logs[found.Name], found.ID) == found.ID && (!taken || c.lastSeen(rival.ID) < c.lastSeen(found.ID)) {
-		if c.damaged = append(c.damaged, found.Damaged...); taken {
-			fmt.Fprintf(c.out, "the topic %s was created again: the later one comes back\n", found.Name)
-			if err := dropTopic(ctx, c.controller, rival); err != nil {
+	if cmp.Or(logs[found.Name], found.ID) == found.ID && (!taken || r.lastSeen(rival.ID) < r.lastSeen(found.ID)) {
+		if r.damaged = append(r.damaged, found.Damaged...); taken {
+			fmt.Fprintf(r.out, "the topic %s was created again: the later one comes back\n", found.Name)
+			if err := dropTopic(ctx, r.controller, rival); err != nil {
 				return err
 			}
 		}
-		err = c.addTopic(ctx, found.Name, found.ID, 1, nil)
+		err = r.addTopic(ctx, found.Name, found.ID, 1, nil)
 	}
 	if errors.Is(err, kerr.TopicAlreadyExists) || errors.Is(err, kerr.InvalidTopicException) {
-		fmt.Fprintf(c.out, "kept in the bucket, but not recovered, because the name %q is not available: %s\n", found.Name,
-			tier.TopicFolder(c.cluster.ID, metadata.Edition{Topic: found.ID, History: found.History}.String()))
+		fmt.Fprintf(r.out, "kept in the bucket, but not recovered, because the name %q is not available: %s\n", found.Name,
+			tier.TopicFolder(r.cluster.ID, metadata.Edition{Topic: found.ID, History: found.History}.String()))
 		return nil
 	}
 	return err
 }
 
-func (c *tierRestore) addTopic(ctx context.Context, name string, id [16]byte, partitions int, configs map[string]string) error {
+func (r *tierRestore) addTopic(ctx context.Context, name string, id [16]byte, partitions int, configs map[string]string) error {
 	epochs := make([]int32, min(max(partitions, 1), metadata.MaxPartitionsPerTopic))
-	results, rev := c.controller.AdoptTopics(ctx, []controller.AdoptedTopic{{Name: name, ID: id, Configs: configs, LeaderEpochs: epochs}})
-	_, err := c.controller.WaitRevision(ctx, rev)
+	results, rev := r.controller.AdoptTopics(ctx, []controller.AdoptedTopic{{Name: name, ID: id, Configs: configs, LeaderEpochs: epochs}})
+	_, err := r.controller.WaitRevision(ctx, rev)
 	return cmp.Or(results[0].Err, err)
 }
 
 // rewrite returns the writes that give a topic its partitions, pointers and configuration.
-func (c *tierRestore) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
-	image, found, epochs, me := c.controller.Image(), c.topics[t.ID], f.epochs[refOf(&t)], []int32{settings.NodeID(c.Values)}
+func (r *tierRestore) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
+	image, found, epochs, me := r.controller.Image(), r.topics[t.ID], f.epochs[refOf(&t)], []int32{settings.NodeID(r.Values)}
 	count := max(len(t.Partitions), len(epochs))
 	for n, p := range found.Partitions {
 		count, f.nextProducerID = max(count, int(n)+1), max(f.nextProducerID, p.Producer+1)
 	}
-	if saved, ok := c.saved.image.TopicByID(t.ID); ok && len(found.Partitions) > 0 {
+	if saved, ok := r.saved.image.TopicByID(t.ID); ok && len(found.Partitions) > 0 {
 		count = max(count, len(saved.Partitions))
-	} else if c.alone && !ok && c.file == nil {
+	} else if r.alone && !ok && r.file == nil {
 		t.Factor = metadata.FactorDefault
 	}
-	if c.alone && t.ReplicationFactor() >= controller.GrownFactor {
+	if r.alone && t.ReplicationFactor() >= controller.GrownFactor {
 		t.Factor = metadata.FactorDefault // it grows again when brokers join
 	}
 	t.Partitions = slices.Concat(t.Partitions, make([]metadata.PartitionState, count-len(t.Partitions)))
 	gone := 0
 	for i, p := range t.Partitions {
 		n := int32(i)
-		e := c.saved.image.Edition(t.ID, n)
+		e := r.saved.image.Edition(t.ID, n)
 		e.History = max(e.History, p.History, found.Partitions[n].History, f.histories[refOf(&t)][n])
-		at := c.known(e, n)
+		at := r.known(e, n)
 		if in, ok := found.Partitions[n]; ok && in.History == e.History {
 			at = in.Pointer
 		} else if at.Live() {
 			if at.HasRecords() {
 				gone++
 			}
-			if c.alone && !f.hasRecords(&t) { // no offset is used twice
+			if r.alone && !f.hasRecords(&t) { // no offset is used twice
 				at.Start = at.Next()
 			}
 			at = tier.Pointer{Start: at.Start}
@@ -157,30 +157,30 @@ func (c *tierRestore) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
 			_, op := image.SetTierIn(e, n, at)
 			ops = append(ops, op)
 		}
-		if c.alone || len(p.Replicas) == 0 {
+		if r.alone || len(p.Replicas) == 0 {
 			p = metadata.PartitionState{Leader: me[0], LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, Replicas: me, ISR: me, Copy: p.Copy}
 		}
 		if p.History = e.History; i < len(epochs) {
 			p.LeaderEpoch = max(p.LeaderEpoch, epochs[i])
 		}
-		p.LeaderEpoch, p.PartitionEpoch = rollback.SkipEpoch(max(p.LeaderEpoch, int32(at.Stamp.LeaderEpoch)), c.Now()), p.PartitionEpoch+1
+		p.LeaderEpoch, p.PartitionEpoch = rollback.SkipEpoch(max(p.LeaderEpoch, int32(at.Stamp.LeaderEpoch)), r.Now()), p.PartitionEpoch+1
 		ops = append(ops, store.Put(metadata.PartitionKey(t.ID, n), p.Encode()))
 	}
 	if gone > 0 {
-		fmt.Fprintf(c.out, "the records of %d partition(s) of %s are gone from %s: the topic was deleted, or its tier was switched off\n",
-			gone, t.Name, tier.TopicFolder(c.cluster.ID, metadata.FormatID(t.ID)))
+		fmt.Fprintf(r.out, "the records of %d partition(s) of %s are gone from %s: the topic was deleted, or its tier was switched off\n",
+			gone, t.Name, tier.TopicFolder(r.cluster.ID, metadata.FormatID(t.ID)))
 	}
 	if len(found.Partitions) > 0 {
-		ops = append(ops, store.Put(metadata.TopicConfigKey(t.ID), metadata.EncodeConfigs(c.configure(&t))))
+		ops = append(ops, store.Put(metadata.TopicConfigKey(t.ID), metadata.EncodeConfigs(r.configure(&t))))
 	}
 	return append(ops, store.Put(metadata.TopicKey(t.Name), t.Encode()))
 }
 
 // configure returns the configuration of a topic with objects. Neither an old backup nor the defaults of a new machine shorten its retention.
-func (c *tierRestore) configure(t *metadata.Topic) map[string]string {
-	image := c.controller.Image()
-	v := c.Values.With(image.BrokerConfigs(fmt.Sprint(settings.NodeID(c.Values))), image.BrokerConfigs(""))
-	saved, inSnapshot := c.saved.image.TopicByID(t.ID)
+func (r *tierRestore) configure(t *metadata.Topic) map[string]string {
+	image := r.controller.Image()
+	v := r.Values.With(image.BrokerConfigs(fmt.Sprint(settings.NodeID(r.Values))), image.BrokerConfigs(""))
+	saved, inSnapshot := r.saved.image.TopicByID(t.ID)
 	inSnapshot = inSnapshot && v.Topic(saved.Configs).RemoteStorage
 	configs := make(map[string]string)
 	switch maps.Copy(configs, t.Configs); {
@@ -188,7 +188,7 @@ func (c *tierRestore) configure(t *metadata.Topic) map[string]string {
 	case inSnapshot:
 		configs = maps.Clone(saved.Configs)
 	default:
-		fmt.Fprintf(c.out, "the tier of %s is newer than its known configuration, so it has no limit on retention until you configure it\n", t.Name)
+		fmt.Fprintf(r.out, "the tier of %s is newer than its known configuration, so it has no limit on retention until you configure it\n", t.Name)
 		maps.Copy(configs, settings.ClaimedTopic(v, t.Name))
 		configs[config.TopicRemoteStorageEnable.Name()] = "true"
 	}
@@ -201,20 +201,20 @@ func (c *tierRestore) configure(t *metadata.Topic) map[string]string {
 		}
 		if now >= 0 && (then < 0 || then > now) {
 			configs[key] = strconv.FormatInt(then, 10)
-			fmt.Fprintf(c.out, "the topic %s keeps %s=%d\n", t.Name, key, then)
+			fmt.Fprintf(r.out, "the topic %s keeps %s=%d\n", t.Name, key, then)
 		}
 	}
 	now, then := v.Topic(configs), v.Topic(saved.Configs)
-	keep(config.TopicRetentionMs.Name(), now.RetentionMs, then.RetentionMs, c.snapshot.RetentionMs)
-	keep(config.TopicRetentionBytes.Name(), now.RetentionBytes, then.RetentionBytes, c.snapshot.RetentionBytes)
+	keep(config.TopicRetentionMs.Name(), now.RetentionMs, then.RetentionMs, r.snapshot.RetentionMs)
+	keep(config.TopicRetentionBytes.Name(), now.RetentionBytes, then.RetentionBytes, r.snapshot.RetentionBytes)
 	return configs
 }
 
 // createLogs gives a new machine empty logs. Otherwise its start would report a loss, and a cluster from properties would elect no leaders.
-func (c *tierRestore) createLogs(logs logDirs) error {
-	for t := range c.controller.Image().Topics() {
+func (r *tierRestore) createLogs(logs logDirs) error {
+	for t := range r.controller.Image().Topics() {
 		for n := range t.Partitions {
-			if _, err := c.logOf(logs, t, int32(n)); err != nil {
+			if _, err := r.logOf(logs, t, int32(n)); err != nil {
 				return err
 			}
 		}
@@ -225,11 +225,11 @@ func (c *tierRestore) createLogs(logs logDirs) error {
 type logDirs map[logstore.FoundLog]*logstore.Dir
 
 // logOf opens or creates a log.
-func (c *tierRestore) logOf(logs logDirs, t *metadata.Topic, n int32) (*logstore.Log, error) {
+func (r *tierRestore) logOf(logs logDirs, t *metadata.Topic, n int32) (*logstore.Log, error) {
 	key := logstore.FoundLog{Topic: t.Name, Partition: n, TopicID: t.ID}
 	if logs[key] == nil {
-		logs[key] = c.dirs.All[len(logs)%len(c.dirs.All)]
+		logs[key] = r.dirs.All[len(logs)%len(r.dirs.All)]
 		logs[key].Forget(t.Name, n)
 	}
-	return c.openLog(logs[key], key)
+	return r.openLog(logs[key], key)
 }

@@ -70,7 +70,7 @@ func (s *Set) plan(image *metadata.Image, t *metadata.Topic, h *hostedTopic) (wo
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if h == nil {
-		h = &hostedTopic{topicShared: s.surroundingsOf(t.Name), id: t.ID}
+		h = &hostedTopic{topicShared: s.newTopicShared(t.Name), id: t.ID}
 		s.topics[t.Name] = h
 	}
 	if more := len(t.Partitions) - len(h.partitions); more > 0 {

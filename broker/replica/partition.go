@@ -77,7 +77,7 @@ type topicShared struct {
 // defaultMaxLag is the default of replica.lag.time.max.ms.
 const defaultMaxLag = 30 * time.Second
 
-func (s *Set) surroundingsOf(topic string) *topicShared {
+func (s *Set) newTopicShared(topic string) *topicShared {
 	o := s.opts
 	shared := &topicShared{
 		topic: topic, nodeID: o.NodeID, unknown: &s.unknown, maxLag: defaultMaxLag, now: time.Now, contact: o.Contact, changes: &s.changes,

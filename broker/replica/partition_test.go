@@ -285,5 +285,5 @@ func TestOnlyCurrentFetchesCommit(t *testing.T) {
 }
 
 func newPartition(nodeID int32, topic string, id int32, log *logstore.Log, minISR int32) *Partition {
-	return NewSet(SetOptions{NodeID: nodeID}).surroundingsOf(topic).newPartition(id, log, minISR)
+	return NewSet(SetOptions{NodeID: nodeID}).newTopicShared(topic).newPartition(id, log, minISR)
 }

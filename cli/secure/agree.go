@@ -55,14 +55,14 @@ func (s *Site) tryToAgree(ctx context.Context, st store.Store, ask func(context.
 	if err != nil {
 		return false, err
 	}
-	logsIn := func(g joinSecrets) bool { return metadata.HasPassword(user.Value, sasl.SHA512, g.Password) }
+	logsIn := func(secrets joinSecrets) bool { return metadata.HasPassword(user.Value, sasl.SHA512, secrets.Password) }
 	own := s.own()
 	if own.Tentative || !s.newAdmin && !logsIn(own) {
 		var others []joinSecrets
 		answers := ask(ctx)
 		for _, data := range answers {
-			if g, err := parseGift(data); err == nil && (!g.Tentative || bytes.Equal(g.hash(), chosen.Value)) {
-				others = append(others, g)
+			if secrets, err := parseJoinSecrets(data); err == nil && (!secrets.Tentative || bytes.Equal(secrets.hash(), chosen.Value)) {
+				others = append(others, secrets)
 			}
 		}
 		if i := slices.IndexFunc(others, logsIn); i >= 0 {
@@ -99,8 +99,8 @@ func (s *Site) tryToAgree(ctx context.Context, st store.Store, ask func(context.
 	return ok, err
 }
 
-func (g joinSecrets) hash() []byte {
-	sum := sha256.Sum256([]byte(g.Authority))
+func (j joinSecrets) hash() []byte {
+	sum := sha256.Sum256([]byte(j.Authority))
 	return sum[:]
 }
 

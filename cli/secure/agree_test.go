@@ -21,13 +21,13 @@ func testAgree(t *testing.T) {
 	}
 	from := func(sites ...*Site) func(context.Context) [][]byte {
 		return func(context.Context) [][]byte {
-			gifts := [][]byte{[]byte("{}")}
+			answers := [][]byte{[]byte("{}")}
 			for _, s := range sites {
-				g, err := s.joinSecrets()
+				secrets, err := s.marshalSecrets()
 				check(err)
-				gifts = append(gifts, g)
+				answers = append(answers, secrets)
 			}
-			return gifts
+			return answers
 		}
 	}
 	fresh := func() *Site { return open(t, config.Properties{"log.dirs": t.TempDir()}) }
@@ -37,14 +37,14 @@ func testAgree(t *testing.T) {
 		}
 		return open(t, config.Properties{"log.dirs": s.dir})
 	}
-	want := func(what string, g joinSecrets, sites ...*Site) {
+	want := func(what string, secrets joinSecrets, sites ...*Site) {
 		t.Helper()
-		g.Tentative = false
+		secrets.Tentative = false
 		for i, s := range sites {
 			pair, err := s.readPair(brokerFile)
 			check(err)
 			check(pair.Certificate.CheckSignatureFrom(s.authority.Certificate))
-			if again := restart(s); again.own() != g || again.newAdmin {
+			if again := restart(s); again.own() != secrets || again.newAdmin {
 				t.Fatalf("%s: site %d has other files", what, i)
 			}
 		}
@@ -55,9 +55,9 @@ func testAgree(t *testing.T) {
 	a, b := fresh(), restart(fresh()) // b was killed while it waited for a majority
 	first := a.own()
 	check(b.agree(ctx, st, func(ctx context.Context) [][]byte {
-		gifts := from(a)(ctx)
+		answers := from(a)(ctx)
 		check(a.agree(ctx, st, from(b)))
-		return gifts
+		return answers
 	}))
 	want("a start at the same time", first, a, b)
 

@@ -23,14 +23,14 @@ type joinSecrets struct {
 	Tentative bool `json:"tentative,omitempty"`
 }
 
-func parseGift(data []byte) (g joinSecrets, err error) {
-	if err = json.Unmarshal(data, &g); err == nil {
-		_, err = tls.X509KeyPair([]byte(g.Authority), []byte(g.Authority))
+func parseJoinSecrets(data []byte) (secrets joinSecrets, err error) {
+	if err = json.Unmarshal(data, &secrets); err == nil {
+		_, err = tls.X509KeyPair([]byte(secrets.Authority), []byte(secrets.Authority))
 	}
 	if err != nil {
-		return g, fmt.Errorf("the authority for clients that the cluster has sent: %w", err)
+		return secrets, fmt.Errorf("the authority for clients that the cluster has sent: %w", err)
 	}
-	return g, nil
+	return secrets, nil
 }
 
 func (s *Site) own() joinSecrets {
@@ -39,13 +39,13 @@ func (s *Site) own() joinSecrets {
 	return joinSecrets{s.authority.KeyPEM() + s.authority.CertificatePEM(), s.password, s.newAuthority}
 }
 
-// joinSecrets is broker.JoinOptions.Gift.
-func (s *Site) joinSecrets() ([]byte, error) { return json.Marshal(s.own()) }
+// marshalSecrets is broker.JoinOptions.Gift.
+func (s *Site) marshalSecrets() ([]byte, error) { return json.Marshal(s.own()) }
 
 // Receive returns broker.JoinOptions.Receive. It writes the files that Open would otherwise create.
 func Receive(v config.Values, files vfs.FS, logger *slog.Logger) func([]byte) error {
 	return func(data []byte) error {
-		g, err := parseGift(data)
+		secrets, err := parseJoinSecrets(data)
 		if err != nil {
 			return err
 		}
@@ -56,16 +56,16 @@ func Receive(v config.Values, files vfs.FS, logger *slog.Logger) func([]byte) er
 		if err := s.createFolders(); err != nil {
 			return err
 		}
-		if err := s.take(g); err != nil {
+		if err := s.take(secrets); err != nil {
 			return err
 		}
 		return s.settle() // after a start that has failed
 	}
 }
 
-// take writes the password last. So after a crash the next start still sees that it needs the gift.
-func (s *Site) take(g joinSecrets) error {
-	if err := s.write(authorityFile, g.Authority); err != nil {
+// take writes the password last. So after a crash the next start still sees that it needs the secrets.
+func (s *Site) take(secrets joinSecrets) error {
+	if err := s.write(authorityFile, secrets.Authority); err != nil {
 		return err
 	}
 	authority, err := s.readPair(authorityFile)
@@ -73,16 +73,16 @@ func (s *Site) take(g joinSecrets) error {
 		return err
 	}
 	s.mu.Lock()
-	s.authority, s.password = authority, g.Password
+	s.authority, s.password = authority, secrets.Password
 	s.mu.Unlock()
 	return s.writeFirstClientFiles()
 }
 
 // adopt is `take` for a site that has its certificate already.
-func (s *Site) adopt(g joinSecrets) error {
+func (s *Site) adopt(secrets joinSecrets) error {
 	own := s.own()
-	s.logger.Warn("this broker takes the files for clients from another member", "authority", g.Authority != own.Authority, "password", g.Password != own.Password)
-	if err := s.take(g); err != nil {
+	s.logger.Warn("this broker takes the files for clients from another member", "authority", secrets.Authority != own.Authority, "password", secrets.Password != own.Password)
+	if err := s.take(secrets); err != nil {
 		return err
 	}
 	return s.renew(time.Now())

@@ -9,20 +9,20 @@ import (
 )
 
 // The files for clients of the first broker fit a newcomer, even if a failed start has left it an authority and a new password of its own.
-func TestGift(t *testing.T) {
+func TestJoinSecrets(t *testing.T) {
 	first := open(t, config.Properties{"log.dirs": t.TempDir()})
-	joinSecrets, err := first.joinSecrets()
+	secrets, err := first.marshalSecrets()
 	if err != nil {
 		t.Fatal(err)
 	}
 	p := config.Properties{"log.dirs": t.TempDir()}
 	receive := Receive(open(t, p).Values, vfs.NoSync{}, slog.New(slog.DiscardHandler))
-	for _, bad := range []string{"", "{}", string(joinSecrets[:len(joinSecrets)/2])} {
+	for _, bad := range []string{"", "{}", string(secrets[:len(secrets)/2])} {
 		if receive([]byte(bad)) == nil {
-			t.Errorf("a gift of %d bytes is accepted", len(bad))
+			t.Errorf("secrets of %d bytes are accepted", len(bad))
 		}
 	}
-	if err := receive(joinSecrets); err != nil {
+	if err := receive(secrets); err != nil {
 		t.Fatal(err)
 	}
 	s := open(t, p)

@@ -155,7 +155,7 @@ func (s *Site) Close() {
 func (s *Site) Configure(c broker.Config) broker.Config {
 	ready := c.Ready
 	c.Removed = s.giveUp
-	c.Values, c.Join.Gift, c.Agree = s.Values, s.joinSecrets, s.agree
+	c.Values, c.Join.Gift, c.Agree = s.Values, s.marshalSecrets, s.agree
 	c.Reissue, c.OtherBrokers = s.reissue, s.listOthers
 	if s.newAdmin {
 		c.PrepareStore = s.forgetAdmin

@@ -59,7 +59,7 @@
 // # Old copies
 //
 // An old copy of a disk has the directory id of the disk, but its member has forgotten votes and entries. So a member that starts
-// with files is on `probation` until Open ends. If a heartbeat shows that the member has acknowledged more than it has, Open moves
+// with files is under a staleDiskCheck until Open ends. If a heartbeat shows that the member has acknowledged more than it has, Open moves
 // the files away, and the voter joins like one with an empty disk. A leader that was elected later has no such proof, but it has
 // all committed entries, and the member catches up. If there is no leader, the member votes only for the best log of all other
 // voters, and wins an election only if none of them has a better log. It waits only a short time for a silent voter, because a

@@ -16,19 +16,19 @@ type leadership struct {
 	polled  chan struct{} // steer shares the ticker of followLeader: waking an idle process costs more than all that they do
 }
 
-// leaderPeriod is the time from one change of the leader to the next. A time without a leader is also a reign.
+// leaderPeriod is the time from one change of the leader to the next. A time without a leader is one too.
 type leaderPeriod struct {
-	context.Context // ends when the reign ends
+	context.Context // ends when the period ends
 	end             context.CancelFunc
 }
 
 func newLeadership() *leadership {
 	l := &leadership{polled: make(chan struct{}, 1)}
-	l.current.Store(newReign())
+	l.current.Store(newLeaderPeriod())
 	return l
 }
 
-func newReign() *leaderPeriod {
+func newLeaderPeriod() *leaderPeriod {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &leaderPeriod{ctx, cancel}
 }
@@ -71,7 +71,7 @@ const (
 	leaderlessNotice = time.Second
 )
 
-// followLeader begins a new reign when the leader changes. It returns when Close begins.
+// followLeader begins a new leaderPeriod when the leader changes. It returns when Close begins.
 //
 // If the leader seems to be gone, the member does not wait for the election timeout: it votes at once, and campaigns in its turn. A false alarm
 // wins no pre-vote from voters that still hear the leader. Raft's safety does not depend on a clock, and reads use no lease.
@@ -119,7 +119,7 @@ func (s *Store) followLeader() {
 		}
 		if now := s.server.Leader(); changed || now != leader {
 			leader, since = now, time.Now()
-			s.leadership.current.Swap(newReign()).end()
+			s.leadership.current.Swap(newLeaderPeriod()).end()
 			vacant = vacancy{}
 		}
 		if leader == 0 {

@@ -46,29 +46,29 @@ func (e logEnd) compare(other logEnd) int {
 
 // staleDiskCheck judges the messages to a member that starts with files, because these files can be an old copy.
 type staleDiskCheck struct {
-	term         uint64            // of the member, before the first message
-	others       int               // members with a vote
-	candidates   map[uint64]logEnd // by member id; the log of the member is not better than this
-	leaderPeriod uint64            // the term of the newest leader that has reached the member; 0: none
+	term       uint64            // of the member, before the first message
+	others     int               // members with a vote
+	candidates map[uint64]logEnd // by member id; the log of the member is not better than this
+	leaderTerm uint64            // the term of the newest leader that has reached the member; 0: none
 }
 
 // judge gets the end of the member's log. `patient` is false once the member has waited long enough for silent voters.
-func (p *staleDiskCheck) judge(m *raftpb.Message, own logEnd, patient bool) messageAction {
-	led := p.leaderPeriod > 0
+func (c *staleDiskCheck) judge(m *raftpb.Message, own logEnd, patient bool) messageAction {
+	led := c.leaderTerm > 0
 	// With an entry of a leader that has accepted it, the member has all entries that earlier leaders have committed.
-	careful := patient && (!led || own.term < p.leaderPeriod)
+	careful := patient && (!led || own.term < c.leaderTerm)
 	switch m.GetType() {
 	case raftpb.MsgHeartbeat:
 		// The commit index of a heartbeat is at most the index that this member has acknowledged in the term of the heartbeat. A
 		// member flushes its entries and its term before it acknowledges. So no crash can take either of them.
-		if m.GetCommit() > own.index || !led && m.GetCommit() > 0 && m.GetTerm() > p.term {
+		if m.GetCommit() > own.index || !led && m.GetCommit() > 0 && m.GetTerm() > c.term {
 			return oldCopy
 		}
-		if m.GetTerm() >= p.term {
-			p.leaderPeriod = max(p.leaderPeriod, m.GetTerm())
+		if m.GetTerm() >= c.term {
+			c.leaderTerm = max(c.leaderTerm, m.GetTerm())
 		}
 	case raftpb.MsgSnap:
-		p.leaderPeriod = max(p.leaderPeriod, m.GetTerm()) // the snapshot replaces the log
+		c.leaderTerm = max(c.leaderTerm, m.GetTerm()) // the snapshot replaces the log
 	case raftpb.MsgApp:
 		if !led {
 			return drop // the first heartbeat must show only the acknowledgements of earlier processes
@@ -76,12 +76,12 @@ func (p *staleDiskCheck) judge(m *raftpb.Message, own logEnd, patient bool) mess
 	case raftpb.MsgPreVote, raftpb.MsgVote:
 		// Without a leader there is no proof. An old copy would vote for a voter that lacks committed entries. But each voter
 		// without a leader soon asks for votes, and so shows its log. The best of all these logs is complete.
-		if careful && !p.isBest(m.GetFrom(), logEnd{m.GetLogTerm(), m.GetIndex()}) {
+		if careful && !c.isBest(m.GetFrom(), logEnd{m.GetLogTerm(), m.GetIndex()}) {
 			return drop
 		}
 	case raftpb.MsgPreVoteResp, raftpb.MsgVoteResp:
 		// A candidate votes for itself, so the same holds for its own log. A voter that agrees has no better log.
-		if careful && !m.GetReject() && !p.isBest(m.GetFrom(), own) {
+		if careful && !m.GetReject() && !c.isBest(m.GetFrom(), own) {
 			return drop
 		}
 	}
@@ -89,17 +89,17 @@ func (p *staleDiskCheck) judge(m *raftpb.Message, own logEnd, patient bool) mess
 }
 
 // isBest notes that the log of a member is not better than `end`. It reports whether this is known of all other members.
-func (p *staleDiskCheck) isBest(member uint64, end logEnd) bool {
-	p.candidates[member] = end
-	for _, other := range p.candidates {
+func (c *staleDiskCheck) isBest(member uint64, end logEnd) bool {
+	c.candidates[member] = end
+	for _, other := range c.candidates {
 		if other.compare(end) > 0 {
 			return false
 		}
 	}
-	return len(p.candidates) >= p.others
+	return len(c.candidates) >= c.others
 }
 
-// copyGuard stands between etcd's transport and raft. It applies a probation until Open ends.
+// copyGuard stands between etcd's transport and raft. It applies a staleDiskCheck until Open ends.
 type copyGuard struct {
 	*etcdserver.EtcdServer
 	node     raft.Node
@@ -109,9 +109,9 @@ type copyGuard struct {
 
 	passed atomic.Bool
 
-	mu             sync.Mutex
-	staleDiskCheck *staleDiskCheck // nil before the first message
-	old            bool
+	mu    sync.Mutex
+	check *staleDiskCheck // nil before the first message
+	old   bool
 }
 
 // guardCopy puts a copyGuard into a server that has not started yet. The guard works only for peers that are added later, so the
@@ -144,20 +144,20 @@ func (g *copyGuard) admits(m *raftpb.Message) bool {
 	if g.old || g.passed.Load() {
 		return !g.old
 	}
-	if g.staleDiskCheck == nil {
-		g.staleDiskCheck = &staleDiskCheck{term: term, others: len(votingMembers(g.EtcdServer)) - 1, candidates: make(map[uint64]logEnd)}
+	if g.check == nil {
+		g.check = &staleDiskCheck{term: term, others: len(votingMembers(g.EtcdServer)) - 1, candidates: make(map[uint64]logEnd)}
 	}
 	var own logEnd
 	own.index, _ = g.entries.LastIndex()
 	own.term, _ = g.entries.Term(own.index) // 0 if a snapshot has just replaced the entry
-	v := g.staleDiskCheck.judge(m, own, time.Now().Before(g.patience))
+	v := g.check.judge(m, own, time.Now().Before(g.patience))
 	if g.old = v == oldCopy; g.old {
 		g.found()
 	}
 	return v == deliver
 }
 
-// end ends the probation, and reports whether the files are an old copy. Then raft gets no further message. g can be nil.
+// end ends the check, and reports whether the files are an old copy. Then raft gets no further message. g can be nil.
 func (g *copyGuard) end() (old bool) {
 	if g == nil {
 		return false

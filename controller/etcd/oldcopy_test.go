@@ -151,7 +151,7 @@ func TestOldCopyDoesNotLead(t *testing.T) {
 	wait.Until(t, "the old copy has the answer of voter 2", func() bool {
 		guard.mu.Lock()
 		defer guard.mu.Unlock()
-		return guard.Leader() != 0 || guard.staleDiskCheck != nil && len(guard.staleDiskCheck.candidates) > 0
+		return guard.Leader() != 0 || guard.check != nil && len(guard.check.candidates) > 0
 	})
 	c.begin(3)()
 	ready()

@@ -6,8 +6,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// TestProbation sends messages to a member whose disk has term 5 and 40 entries.
-func TestProbation(t *testing.T) {
+// TestStaleDiskCheck sends messages to a member whose disk has term 5 and 40 entries.
+func TestStaleDiskCheck(t *testing.T) {
 	type step struct {
 		m       *raftpb.Message
 		patient bool
@@ -38,18 +38,18 @@ func TestProbation(t *testing.T) {
 		"longest log":                      {vote(2, 5, 50, true, drop), vote(3, 5, 45, true, drop), vote(2, 5, 50, true, deliver)},
 		"newest log":                       {vote(2, 5, 50, true, drop), vote(3, 6, 45, true, deliver), vote(2, 5, 50, true, drop)},
 		"silent voter":                     {vote(2, 5, 50, true, drop), vote(2, 5, 50, true, drop), vote(2, 5, 50, false, deliver)},
-		"election after a reign":           {heartbeat(5, 40, deliver), vote(2, 5, 40, true, deliver), agrees(3, deliver)},
-		"reign without entries":            {heartbeat(7, 0, deliver), vote(2, 5, 40, true, drop), agrees(2, drop)},
+		"election after a leader":          {heartbeat(5, 40, deliver), vote(2, 5, 40, true, deliver), agrees(3, deliver)},
+		"leader without entries":           {heartbeat(7, 0, deliver), vote(2, 5, 40, true, drop), agrees(2, drop)},
 		"all agree":                        {agrees(2, drop), agrees(2, drop), agrees(3, deliver), answer(raftpb.MsgVoteResp, 2, false, true, deliver)},
 		"own log is the best":              {vote(3, 5, 39, true, drop), agrees(2, deliver)},
 		"own log is behind":                {vote(3, 5, 41, true, drop), agrees(2, drop), vote(3, 5, 41, true, deliver)},
 		"refusal":                          {answer(raftpb.MsgPreVoteResp, 3, true, true, deliver), answer(raftpb.MsgVoteResp, 2, false, true, drop)},
 		"own election with a silent voter": {agrees(2, drop), answer(raftpb.MsgPreVoteResp, 2, false, false, deliver)},
 	} {
-		p := staleDiskCheck{term: 5, others: 2, candidates: make(map[uint64]logEnd)}
+		c := staleDiskCheck{term: 5, others: 2, candidates: make(map[uint64]logEnd)}
 		for i, s := range steps {
-			if got := p.judge(s.m, logEnd{5, 40}, s.patient); got != s.want {
-				t.Errorf("%s: message %d gets the verdict %d, want %d", name, i, got, s.want)
+			if got := c.judge(s.m, logEnd{5, 40}, s.patient); got != s.want {
+				t.Errorf("%s: message %d gets the action %d, want %d", name, i, got, s.want)
 			}
 		}
 	}

@@ -176,7 +176,7 @@ func (f *fatalHook) isOpen() bool {
 }
 
 func fatalError(message string, fields []zapcore.Field) error {
-	if strings.HasPrefix(message, "tocommit(") { // the proof has come after the end of the probation
+	if strings.HasPrefix(message, "tocommit(") { // the proof has come after the end of the staleDiskCheck
 		return fmt.Errorf("metadata store: %v: start the node again, then it copies the metadata from the other voters", errOldCopy)
 	}
 	for _, f := range fields {

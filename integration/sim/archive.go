@@ -147,7 +147,7 @@ func (c *cluster) drill() {
 }
 
 func (c *cluster) findPointers(known *metadata.Image) map[place]tier.Pointer {
-	topics, err := c.tiering.estate().TopicsSince(context.Background(), known.TierIn)
+	topics, err := c.tiering.catalog().TopicsSince(context.Background(), known.TierIn)
 	c.must(err)
 	found := make(map[place]tier.Pointer)
 	for _, t := range topics {

@@ -14,7 +14,7 @@ import (
 // copier makes the uploads of a partition in one leader epoch, and checks what they wait for.
 type copier struct {
 	p         *process
-	keeper    *uploader.Uploader
+	uploader  *uploader.Uploader
 	partition *replica.Partition
 	place     place
 	epoch     int32
@@ -27,7 +27,7 @@ func (u *copier) copy(ctx context.Context) (err error) {
 	taskOf(ctx).avoids = buckettest.Delete
 	for more := true; more && u.p.mayStop == nil && u.partition.State().LeaderEpoch == u.epoch; {
 		before := u.partition.Tier().Stamp
-		more, err = u.keeper.Copy(ctx, u.partition)
+		more, err = u.uploader.Copy(ctx, u.partition)
 		at := u.partition.Tier()
 		if !errors.Is(err, refusal{bucket.KindList}) {
 			u.worked, u.unlisted = err == nil && at.Live() && (u.worked || at.Stamp != before), 0
@@ -53,7 +53,7 @@ func (u *copier) flush(ctx context.Context) error {
 	if t, ok := u.p.set.Image().TopicByID(u.place.topic); !ok || !enabled(t) {
 		owes = false
 	}
-	err := u.keeper.FlushOne(ctx, u.partition)
+	err := u.uploader.FlushOne(ctx, u.partition)
 	if err == nil && owes && u.current() {
 		c.note("broker %d has flushed %s up to offset %d, as the leader: %t", u.p.node.id, c.name(u.place), at.LastStable, u.partition.State().Leader == u.p.node.id)
 		if found := c.findPointers(&metadata.Image{})[u.place]; max(found.Next(), u.partition.Tier().Start) < at.LastStable {

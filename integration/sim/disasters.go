@@ -131,7 +131,7 @@ func (c *cluster) restore(kind Fault) {
 	c.must(err)
 	var found map[place]tier.Pointer
 	if takeOver {
-		owner, err := c.tiering.estate().TakeOver(ctx)
+		owner, err := c.tiering.catalog().TakeOver(ctx)
 		c.must(err)
 		c.write(s, metadata.SetTierOwner(owner))
 		found, c.tiering.backup = c.findPointers(b.image), nil

@@ -43,7 +43,7 @@
 //
 // # Tiered storage
 //
-// With [Options.Tiered] the brokers also run the real keeper, reader and janitor, on a bucket that is down, slow or full, throttles,
+// With [Options.Tiered] the brokers also run the real uploader, reader and janitor, on a bucket that is down, slow or full, throttles,
 // refuses or stalls one kind of request, and whose failed writes arrive late.
 // The user switches the tier off and on, elects unclean leaders, restores metadata, returns all machines to a snapshot, and
 // recovers from the loss of all disks. Such a run goes on after a loss of records, see [timeline]. Its further checks are:

@@ -180,7 +180,7 @@ func (c *cluster) boot(n *node) {
 		}
 	}
 	if c.tiering != nil {
-		p.keepTier(logger)
+		p.runTier(logger)
 	}
 	p.every(10*time.Second, func() {
 		p.set.Reopen()

@@ -72,11 +72,11 @@ func (c *cluster) newTiering() *tiering {
 	}
 }
 
-func (t *tiering) estate() catalog.Cluster { return catalog.Cluster{Bucket: &t.bucket, ID: clusterID} }
+func (t *tiering) catalog() catalog.Cluster { return catalog.Cluster{Bucket: &t.bucket, ID: clusterID} }
 
 func enabled(t *metadata.Topic) bool { return t.Configs[tierSwitch] == "true" }
 
-// recordTime is the clock of the producers. The keepers have it too: those of the nodes jump by hours, so all records would expire at once.
+// recordTime is the clock of the producers. The uploaders have it too: those of the nodes jump by hours, so all records would expire at once.
 func (c *cluster) recordTime() time.Time { return time.Unix(1_700_000_000, 0).Add(c.now) }
 
 // readTier gives the partitions of a process their pointers and a reader.
@@ -93,20 +93,20 @@ func (p *process) readTier(o *replica.SetOptions) {
 	}})
 }
 
-// keepTier runs the keeper and the janitor of a process.
-func (p *process) keepTier(logger *slog.Logger) {
+// runTier runs the uploader and the janitor of a process.
+func (p *process) runTier(logger *slog.Logger) {
 	c, t, b := p.c, p.c.tiering, p.prover.Guard()
-	k := uploader.New(uploader.Options{
+	u := uploader.New(uploader.Options{
 		NodeID: p.node.id, BrokerEpoch: func() int64 { return p.epoch }, Set: p.set, Controller: p.controller, Bucket: b, Proved: p.prover.MayWrite,
 		Policy: func(_ *metadata.Image, topic *metadata.Topic) uploader.Policy {
-			p.allowExpiry() // each decision of the keeper begins here
+			p.allowExpiry() // each decision of the uploader begins here
 			policy := t.policy
 			policy.Enabled = enabled(topic)
 			return policy
 		},
 		Interval: t.interval, ObjectBytes: t.objectBytes, PageEntries: t.pageEntries, Now: c.recordTime, Logger: logger,
 	})
-	p.deps.Tier = k
+	p.deps.Tier = u
 	if p.node.lossy && len(p.dir.Logs()) > 0 {
 		for _, h := range c.living() {
 			h.unsynced = max(h.unsynced, h.newest.End)
@@ -134,7 +134,7 @@ func (p *process) keepTier(logger *slog.Logger) {
 		for _, h := range p.hosted() {
 			name := fmt.Sprintf("copy %x-%d in epoch %d", h.topic[:4], h.partition, h.State().LeaderEpoch)
 			if copiers[name] == nil {
-				copiers[name] = &copier{p: p, keeper: k, partition: h.Partition, place: h.place, epoch: h.State().LeaderEpoch}
+				copiers[name] = &copier{p: p, uploader: u, partition: h.Partition, place: h.place, epoch: h.State().LeaderEpoch}
 			}
 			if copiers[name].partition = h.Partition; p.mayStop != nil {
 				job(name, copiers[name].flush)
@@ -146,11 +146,11 @@ func (p *process) keepTier(logger *slog.Logger) {
 	p.every(t.interval, p.copyAll)
 	p.every(t.interval, func() {
 		for _, h := range p.hosted() {
-			job("trim "+c.name(h.place), func(ctx context.Context) error { return k.Trim(ctx, h.Partition) })
+			job("trim "+c.name(h.place), func(ctx context.Context) error { return u.Trim(ctx, h.Partition) })
 			if s := h.State(); s.Leader == p.node.id {
 				job(fmt.Sprintf("sweep %x-%d in epoch %d", h.topic[:4], h.partition, s.LeaderEpoch), func(ctx context.Context) error {
 					taskOf(ctx).avoids = buckettest.Put
-					return k.Sweep(ctx, h.Partition)
+					return u.Sweep(ctx, h.Partition)
 				})
 			}
 		}

@@ -60,13 +60,13 @@ type Log struct {
 	Marks              []WriteTime `json:",omitempty"` // the oldest first
 }
 
-// WriteTime says when a record was written. All records after the last mark came within MarkEvery.
+// WriteTime says when a record was written. All records after the last WriteTime came within MarkEvery.
 type WriteTime struct {
 	At     Moment
 	Offset int64
 }
 
-// MarkEvery is the least time between two marks.
+// MarkEvery is the least time between two WriteTimes.
 const MarkEvery = 5 * time.Second
 
 // Act is something that a client does.

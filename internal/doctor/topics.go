@@ -160,7 +160,7 @@ func (j *judge) overtakenReaders() {
 	}
 }
 
-// atMost estimates how many records have come since a moment. The marks can begin later: at a new leader, or because old ones are sparse.
+// atMost estimates how many records have come since a moment. The write times can begin later: at a new leader, or because old ones are sparse.
 func (l Log) atMost(since Moment) int64 {
 	var before int64
 	for _, m := range l.Marks {

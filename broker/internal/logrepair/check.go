@@ -27,7 +27,7 @@ type answer struct {
 }
 
 // Serve is the handler of rpc.CheckLog.
-func (m *Mender) Serve(_ context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
+func (m *Manager) Serve(_ context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	var q question
 	if err := json.Unmarshal(c.Args, &q); err != nil {
 		return nil, nil, err
@@ -78,7 +78,7 @@ func tooOld(err error) bool {
 	return errors.Is(err, rpc.ErrNoCalls) || errors.Is(err, kerr.UnsupportedVersion)
 }
 
-func (m *Mender) disconnect() {
+func (m *Manager) disconnect() {
 	for _, p := range m.peers {
 		p.Close()
 	}

@@ -46,7 +46,7 @@ func (r *repair) show(s state) {
 }
 
 // AddFindings names the damaged logs.
-func (m *Mender) AddFindings(v *status.Verdict, sees func(topic string) bool) {
+func (m *Manager) AddFindings(v *status.Verdict, sees func(topic string) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, r := range slices.SortedFunc(maps.Values(m.repairs), func(a, b *repair) int { return cmp.Compare(a.name(), b.name()) }) {

@@ -35,7 +35,7 @@ const (
 	longPause   = 2 * time.Second
 )
 
-// Options configure a Mender.
+// Options configure a Manager.
 type Options struct {
 	NodeID     int32
 	Set        *replica.Set
@@ -47,8 +47,8 @@ type Options struct {
 	Logger     *slog.Logger
 }
 
-// Mender looks after the damaged logs of one broker.
-type Mender struct {
+// Manager looks after the damaged logs of one broker.
+type Manager struct {
 	Options
 	opened chan struct{}        // gets an element when a repair begins
 	peers  map[int32]*peer.Peer // only Run uses them
@@ -64,13 +64,13 @@ type running struct {
 	bytes int64 // of the damaged log
 }
 
-// New returns a Mender, which repairs nothing before Run.
-func New(o Options) *Mender {
-	return &Mender{Options: o, opened: make(chan struct{}, 1), peers: make(map[int32]*peer.Peer), repairs: make(map[*logstore.Log]*repair)}
+// New returns a Manager, which repairs nothing before Run.
+func New(o Options) *Manager {
+	return &Manager{Options: o, opened: make(chan struct{}, 1), peers: make(map[int32]*peer.Peer), repairs: make(map[*logstore.Log]*repair)}
 }
 
 // Run works until ctx ends. Without damage it has no timer and no connection.
-func (m *Mender) Run(ctx context.Context) {
+func (m *Manager) Run(ctx context.Context) {
 	defer m.disconnect()
 	var again <-chan time.Time
 	for {
@@ -94,7 +94,7 @@ func (m *Mender) Run(ctx context.Context) {
 }
 
 // notice begins a repair if a log reports damage that was not examined yet. It returns the state of the log.
-func (m *Mender) notice(log *logstore.Log) state {
+func (m *Manager) notice(log *logstore.Log) state {
 	err := log.Damage()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -109,9 +109,9 @@ func (m *Mender) notice(log *logstore.Log) state {
 }
 
 // beginLocked begins a repair with the search for damage from an offset on.
-func (m *Mender) beginLocked(log *logstore.Log, from int64) *repair {
+func (m *Manager) beginLocked(log *logstore.Log, from int64) *repair {
 	r := &repair{
-		Mender: m, log: log, reported: fmt.Sprint(log.Damage()), shown: state{stage: working}, from: from,
+		Manager: m, log: log, reported: fmt.Sprint(log.Damage()), shown: state{stage: working}, from: from,
 		steps:     pace{pauses: backoff.Backoff{Min: shortPause, Max: longPause}},
 		handovers: pace{pauses: backoff.Backoff{Min: 250 * time.Millisecond, Max: time.Minute}},
 		renewals:  pace{pauses: backoff.Backoff{Min: 250 * time.Millisecond, Max: 5 * time.Minute}},
@@ -125,7 +125,7 @@ func (m *Mender) beginLocked(log *logstore.Log, from int64) *repair {
 }
 
 // round takes one step of each repair that is due, and returns when the next one is.
-func (m *Mender) round(ctx context.Context) (due time.Time, busy bool) {
+func (m *Manager) round(ctx context.Context) (due time.Time, busy bool) {
 	m.mu.Lock()
 	all := slices.Collect(maps.Values(m.repairs))
 	m.mu.Unlock()

@@ -26,10 +26,10 @@ const (
 
 // repair is the work on one log. Only Run changes it.
 type repair struct {
-	*Mender
+	*Manager
 	log      *logstore.Log
 	reported string // Log.Damage at the beginning
-	shown    state  // changes under Mender.mu
+	shown    state  // changes under Manager.mu
 
 	from, resume int64 // the log is readable before `from`, and again at `resume`; 0 if no damage is found yet
 	proof        proof

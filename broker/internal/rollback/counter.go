@@ -9,21 +9,21 @@ import (
 )
 
 const (
-	marksPrefix = "marks/" // outside of metadata.Prefix, so that a mark makes no new Image
-	void        = "void"   // the cluster knows already that the broker can have seen more
+	countersPrefix = "marks/" // outside of metadata.Prefix, so that a counter makes no new Image
+	void           = "void"   // the cluster knows already that the broker can have seen more
 )
 
-func markKey(id int32) string { return fmt.Sprintf("%s%d/", marksPrefix, id) }
+func counterKey(id int32) string { return fmt.Sprintf("%s%d/", countersPrefix, id) }
 
 // seenCounter is what the store has for one broker.
 type seenCounter struct {
 	number        int64
 	void          bool
-	written, read int64 // revisions; `written` is 0 without a mark
+	written, read int64 // revisions; `written` is 0 without a counter
 }
 
-func readMark(ctx context.Context, s store.Store, id int32) (seenCounter, error) {
-	kvs, revision, err := s.Range(ctx, markKey(id))
+func readCounter(ctx context.Context, s store.Store, id int32) (seenCounter, error) {
+	kvs, revision, err := s.Range(ctx, counterKey(id))
 	if err != nil || len(kvs) == 0 {
 		return seenCounter{read: revision}, err
 	}
@@ -33,9 +33,9 @@ func readMark(ctx context.Context, s store.Store, id int32) (seenCounter, error)
 
 // ResetMarks is for a store that node `id` has just filled. Any other broker that returns without being awaited then finds it old.
 func ResetMarks(ctx context.Context, s store.Store, id int32) error {
-	_, _, err := s.Txn(ctx, nil, []store.Op{store.DeletePrefix(marksPrefix)})
+	_, _, err := s.Txn(ctx, nil, []store.Op{store.DeletePrefix(countersPrefix)})
 	if err == nil {
-		_, _, err = s.Txn(ctx, nil, []store.Op{store.Put(markKey(id), []byte(void))})
+		_, _, err = s.Txn(ctx, nil, []store.Op{store.Put(counterKey(id), []byte(void))})
 	}
 	return err
 }

@@ -1,8 +1,8 @@
-// Package rollback owns the rule that restored or older metadata is only a hint: it notices such metadata, and makes it wait for the logs of all
+// Package rollback owns the rule that restored or older metadata is not trusted: it notices such metadata, and makes it wait for the logs of all
 // brokers. It must not know clients, the contents of logs, or how a node has become a member.
 //
-// Revisions prove little, because those of an old copy grow again. So each broker has a mark: a number that only this broker raises, after
-// changes of the metadata, first in the store and then in its directories. A store with a lower mark than the directories has gone back.
+// Revisions prove little, because those of an old copy grow again. So each broker has a counter: a number that only this broker raises, after
+// changes of the metadata, first in the store and then in its directories. A store with a lower counter than the directories has gone back.
 package rollback
 
 import (
@@ -67,7 +67,7 @@ func Await(ctx context.Context, c *controller.Controller, s store.Store, brokers
 	}
 	var ops []store.Op
 	for _, id := range brokers {
-		ops = append(ops, placeholder(id), store.Put(markKey(id), []byte(void)))
+		ops = append(ops, placeholder(id), store.Put(counterKey(id), []byte(void)))
 	}
 	for chunk := range store.ChunkOps(ops) {
 		if _, _, err := s.Txn(ctx, conds, chunk); err != nil {

@@ -20,14 +20,14 @@ const (
 	rebuiltGap = 50_000
 )
 
-// batchDigest stands for a batch.
+// batchDigest identifies a batch without its records.
 type batchDigest struct {
 	First, Last  int64
 	Epoch, Count int32
 	CRC          uint32
 }
 
-func markOf(b batch.Batch) batchDigest {
+func digestOf(b batch.Batch) batchDigest {
 	return batchDigest{b.BaseOffset(), b.LastOffset(), b.LeaderEpoch(), b.Count(), b.CRC()}
 }
 
@@ -48,16 +48,16 @@ func whole(p metadata.PartitionState) bool {
 	return p.Leader != metadata.NoLeader && !p.Damaged && !p.Recovering && len(p.ISR) >= len(p.Replicas)-len(p.Adding)
 }
 
-func (k *Manager) serveComparison(_ context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
+func (m *Manager) serveComparison(_ context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	var q question
 	if len(c.Args) > 200*maxBatches || json.Unmarshal(c.Args, &q) != nil || len(q.Batches) > maxBatches {
 		return nil, nil, fmt.Errorf("the call is not a list of at most %d batches", maxBatches)
 	}
-	t, ok := k.Set.Image().TopicByID(q.Topic)
+	t, ok := m.Set.Image().TopicByID(q.Topic)
 	if !ok {
 		return nil, nil, errLater
 	}
-	p, err := k.Set.GetByID(t.ID, t.Name, q.Partition)
+	p, err := m.Set.GetByID(t.ID, t.Name, q.Partition)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -73,18 +73,18 @@ func compare(log *logstore.Log, q question) (a answer, err error) {
 	at := log.Offsets()
 	var buf []byte
 	for ; a.Found < len(q.Batches) && a.Bytes < maxBytes; a.Found++ {
-		m, last := q.Batches[a.Found], q.Ends && a.Found == len(q.Batches)-1
+		d, last := q.Batches[a.Found], q.Ends && a.Found == len(q.Batches)-1
 		switch {
-		case m.Last >= at.LogEnd, last && q.LeaderEpoch-m.Epoch >= rebuiltGap:
+		case d.Last >= at.LogEnd, last && q.LeaderEpoch-d.Epoch >= rebuiltGap:
 			return a, nil
-		case m.Last >= at.HighWatermark:
+		case d.Last >= at.HighWatermark:
 			return a, errLater
-		case m.Last < at.LogStart && last: // nothing shows that the two logs were the same
+		case d.Last < at.LogStart && last: // nothing shows that the two logs were the same
 			return a, nil
-		case m.Last < at.LogStart:
+		case d.Last < at.LogStart:
 			continue
 		}
-		slice, err := log.Read(m.Last, at.HighWatermark, 0, true)
+		slice, err := log.Read(d.Last, at.HighWatermark, 0, true)
 		if err != nil {
 			return a, err
 		}
@@ -93,7 +93,7 @@ func compare(log *logstore.Log, q question) (a answer, err error) {
 			return a, err
 		}
 		a.Bytes += len(buf)
-		if own := batch.Batch(buf); markOf(own) != m && !compacted(log, m, own) {
+		if own := batch.Batch(buf); digestOf(own) != d && !compacted(log, d, own) {
 			return a, nil
 		}
 	}
@@ -101,8 +101,8 @@ func compare(log *logstore.Log, q question) (a answer, err error) {
 }
 
 // compacted reports whether a log had a batch before a cleaning. `own` is its first batch from there on.
-func compacted(log *logstore.Log, m batchDigest, own batch.Batch) bool {
-	epoch, end, err := log.CertainEndForEpoch(m.Epoch)
-	thinned := own.LastOffset() == m.Last && own.LeaderEpoch() == m.Epoch && (own.Count() < m.Count || own.HasDeleteHorizon())
-	return err == nil && log.Config().Compact && epoch == m.Epoch && end > m.Last && (own.BaseOffset() > m.Last || thinned)
+func compacted(log *logstore.Log, d batchDigest, own batch.Batch) bool {
+	epoch, end, err := log.CertainEndForEpoch(d.Epoch)
+	thinned := own.LastOffset() == d.Last && own.LeaderEpoch() == d.Epoch && (own.Count() < d.Count || own.HasDeleteHorizon())
+	return err == nil && log.Config().Compact && epoch == d.Epoch && end > d.Last && (own.BaseOffset() > d.Last || thinned)
 }

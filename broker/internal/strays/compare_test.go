@@ -15,7 +15,7 @@ func TestCompare(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	at := func(offset int64, epoch int32) batchDigest { return markOf(batch.Empty(offset, offset, epoch)) }
+	at := func(offset int64, epoch int32) batchDigest { return digestOf(batch.Empty(offset, offset, epoch)) }
 	other := at(1, 1)
 	other.CRC++
 	for name, c := range map[string]struct {
@@ -41,8 +41,8 @@ func TestCompare(t *testing.T) {
 		config.Compact = c.compact
 		log, err := d.Open("t", 0, [16]byte{1}, config)
 		must(err)
-		for _, m := range []batchDigest{at(0, 1), at(1, 1), at(3, 1), at(5, 2), at(6, 2)} {
-			must(log.AppendAsFollower(batch.Empty(m.First, m.Last, m.Epoch)))
+		for _, digest := range []batchDigest{at(0, 1), at(1, 1), at(3, 1), at(5, 2), at(6, 2)} {
+			must(log.AppendAsFollower(batch.Empty(digest.First, digest.Last, digest.Epoch)))
 		}
 		log.SetHighWatermark(6)
 		if a, err := compare(log, question{LeaderEpoch: c.epoch, Batches: c.stray, Ends: true}); a.Found != c.found || err != c.err {

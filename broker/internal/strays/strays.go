@@ -27,8 +27,8 @@ type Manager struct {
 }
 
 // Operations returns the handlers of the calls.
-func (k *Manager) Operations() map[rpc.Op]rpc.Handler {
-	return map[rpc.Op]rpc.Handler{rpc.ListStrays: k.list, rpc.DeleteStrays: k.delete, rpc.CompareStray: k.serveComparison}
+func (m *Manager) Operations() map[rpc.Op]rpc.Handler {
+	return map[rpc.Op]rpc.Handler{rpc.ListStrays: m.list, rpc.DeleteStrays: m.delete, rpc.CompareStray: m.serveComparison}
 }
 
 type stray struct {
@@ -36,8 +36,8 @@ type stray struct {
 	dir *logstore.Dir
 }
 
-func (k *Manager) find() (all []stray, _ error) {
-	for _, d := range k.Set.Dirs() {
+func (m *Manager) find() (all []stray, _ error) {
+	for _, d := range m.Set.Dirs() {
 		found, err := d.Strays()
 		if err != nil && d.Offline() == nil {
 			return nil, err
@@ -55,29 +55,29 @@ type listed struct {
 	delete func(context.Context) error
 }
 
-func (k *Manager) describe(s stray) listed {
+func (m *Manager) describe(s stray) listed {
 	return listed{
-		status.Stray{Broker: k.NodeID, Dir: s.dir.Path(), Folder: s.Folder, Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes},
+		status.Stray{Broker: m.NodeID, Dir: s.dir.Path(), Folder: s.Folder, Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes},
 		func(context.Context) error { return s.dir.DeleteStray(s.Folder) },
 	}
 }
 
-func (k *Manager) describeAll() (all []listed, _ error) {
-	local, err := k.find()
+func (m *Manager) describeAll() (all []listed, _ error) {
+	local, err := m.find()
 	for _, s := range local {
-		all = append(all, k.describe(s))
+		all = append(all, m.describe(s))
 	}
-	for _, s := range k.Snapshots().Strays() {
+	for _, s := range m.Snapshots().Strays() {
 		all = append(all, listed{ // the cluster id can begin with a dash, and then the folder would look like a flag
-			status.Stray{Broker: k.NodeID, Dir: "tier", Folder: "/" + string(s.Folder), Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes},
-			func(ctx context.Context) error { return k.Snapshots().DeleteStray(ctx, s) },
+			status.Stray{Broker: m.NodeID, Dir: "tier", Folder: "/" + string(s.Folder), Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes},
+			func(ctx context.Context) error { return m.Snapshots().DeleteStray(ctx, s) },
 		})
 	}
 	return all, err
 }
 
-func (k *Manager) list(context.Context, rpc.Call, rpc.Rights) (any, []byte, error) {
-	all, err := k.describeAll()
+func (m *Manager) list(context.Context, rpc.Call, rpc.Rights) (any, []byte, error) {
+	all, err := m.describeAll()
 	var out status.StrayList
 	for _, s := range all {
 		out.Strays = append(out.Strays, s.Stray)
@@ -86,7 +86,7 @@ func (k *Manager) list(context.Context, rpc.Call, rpc.Rights) (any, []byte, erro
 }
 
 // delete returns the strays that it has deleted. The caller's names only select among the broker's own, so they never become paths.
-func (k *Manager) delete(ctx context.Context, c rpc.Call, rights rpc.Rights) (any, []byte, error) {
+func (m *Manager) delete(ctx context.Context, c rpc.Call, rights rpc.Rights) (any, []byte, error) {
 	var folders []string
 	if err := json.Unmarshal(c.Args, &folders); err != nil {
 		return nil, nil, err
@@ -95,7 +95,7 @@ func (k *Manager) delete(ctx context.Context, c rpc.Call, rights rpc.Rights) (an
 	for _, folder := range folders {
 		named[folder] = true
 	}
-	all, err := k.describeAll()
+	all, err := m.describeAll()
 	for _, s := range all {
 		if err == nil && named[s.Folder] {
 			err = rights.Check(acl.Delete, acl.Topic(s.Topic))
@@ -106,19 +106,19 @@ func (k *Manager) delete(ctx context.Context, c rpc.Call, rights rpc.Rights) (an
 	}
 	var out status.StrayList
 	for _, s := range all {
-		if named[s.Folder] && k.remove(ctx, s, "a user has asked for it") {
+		if named[s.Folder] && m.remove(ctx, s, "a user has asked for it") {
 			out.Strays = append(out.Strays, s.Stray)
 		}
 	}
 	return out, nil, nil
 }
 
-func (k *Manager) remove(ctx context.Context, s listed, why string) bool {
+func (m *Manager) remove(ctx context.Context, s listed, why string) bool {
 	err := s.delete(ctx)
 	if err != nil {
-		k.Logger.Error("cannot delete a stray folder", "dir", s.Dir, "folder", s.Folder, "err", err)
+		m.Logger.Error("cannot delete a stray folder", "dir", s.Dir, "folder", s.Folder, "err", err)
 	} else {
-		k.Logger.Warn("a stray folder is deleted", "dir", s.Dir, "folder", s.Folder, "reason", why)
+		m.Logger.Warn("a stray folder is deleted", "dir", s.Dir, "folder", s.Folder, "reason", why)
 	}
 	return err == nil
 }

@@ -23,30 +23,30 @@ var (
 // each is deleted or must stay.
 //
 // Deviation: Kafka keeps all strays for ever.
-func (k *Manager) Tidy(ctx context.Context, start *metadata.Image) {
+func (m *Manager) Tidy(ctx context.Context, start *metadata.Image) {
 	pauses := backoff.Backoff{Min: time.Second, Max: 5 * time.Minute}
-	if !slices.ContainsFunc(start.Brokers(), func(b metadata.Broker) bool { return b.ID != k.NodeID }) {
+	if !slices.ContainsFunc(start.Brokers(), func(b metadata.Broker) bool { return b.ID != m.NodeID }) {
 		return
 	}
-	for applied := false; !applied; applied = k.Set.Image() != nil { // the first image makes the strays
+	for applied := false; !applied; applied = m.Set.Image() != nil { // the first image makes the strays
 		if !backoff.Sleep(ctx, time.Second) {
 			return
 		}
 	}
-	open, _ := k.find() // the status shows the error
+	open, _ := m.find() // the status shows the error
 	open = slices.DeleteFunc(open, func(s stray) bool {
 		p, ok := stateOf(start, s)
-		return !ok || slices.Contains(p.Replicas, k.NodeID)
+		return !ok || slices.Contains(p.Replicas, m.NodeID)
 	})
 	for {
 		open = slices.DeleteFunc(open, func(s stray) bool {
-			switch err := k.prove(ctx, s); err {
+			switch err := m.prove(ctx, s); err {
 			case errLater:
 				return false
 			case nil:
-				k.remove(ctx, k.describe(s), "the replica was moved, and the leader has its records")
+				m.remove(ctx, m.describe(s), "the replica was moved, and the leader has its records")
 			default:
-				k.Logger.Info("a stray folder stays", "folder", s.Folder, "reason", err)
+				m.Logger.Info("a stray folder stays", "folder", s.Folder, "reason", err)
 			}
 			return true
 		})
@@ -66,8 +66,8 @@ func stateOf(img *metadata.Image, s stray) (p metadata.PartitionState, ok bool) 
 }
 
 // prove lets the leader compare all batches of a stray with its own.
-func (k *Manager) prove(ctx context.Context, s stray) error {
-	img := k.Set.Image()
+func (m *Manager) prove(ctx context.Context, s stray) error {
+	img := m.Set.Image()
 	if ctx.Err() != nil {
 		return errLater
 	}
@@ -78,7 +78,7 @@ func (k *Manager) prove(ctx context.Context, s stray) error {
 	if !whole(p) || len(img.AwaitedBrokers()) > 0 {
 		return errLater
 	}
-	leader := k.Connect(p.Leader)
+	leader := m.Connect(p.Leader)
 	defer leader.Close()
 	send := func(in kmsg.Request) (kmsg.Response, error) {
 		ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
@@ -97,7 +97,7 @@ func (k *Manager) prove(ctx context.Context, s stray) error {
 				return errLacks
 			}
 			q.Batches = q.Batches[a.Found:]
-			if !backoff.Sleep(ctx, time.Duration(a.Bytes)*time.Second/time.Duration(k.Rate())) {
+			if !backoff.Sleep(ctx, time.Duration(a.Bytes)*time.Second/time.Duration(m.Rate())) {
 				return errLater
 			}
 		}
@@ -107,7 +107,7 @@ func (k *Manager) prove(ctx context.Context, s stray) error {
 		if len(q.Batches) == maxBatches {
 			err = ask()
 		}
-		q.Batches = append(q.Batches, markOf(b))
+		q.Batches = append(q.Batches, digestOf(b))
 		return err
 	})
 	if err != nil {

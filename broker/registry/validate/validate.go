@@ -47,7 +47,7 @@ type Request struct {
 	unavailable      error
 	bytes, parsed    int
 	schemas          map[schema.ID]*schema.Schema
-	verdicts         map[question]*schemaCheck
+	checks           map[question]*schemaCheck
 }
 
 // question asks whether an id may be in the keys or in the values of a topic.
@@ -66,7 +66,7 @@ type schemaCheck struct {
 
 // NewRequest returns the check of a request.
 func (m *Memory) NewRequest(ctx context.Context, r Registry) *Request {
-	return &Request{ctx: ctx, registry: r, memory: m, schemas: make(map[schema.ID]*schema.Schema), verdicts: make(map[question]*schemaCheck)}
+	return &Request{ctx: ctx, registry: r, memory: m, schemas: make(map[schema.ID]*schema.Schema), checks: make(map[question]*schemaCheck)}
 }
 
 // part checks the keys or the values of one batch.
@@ -108,7 +108,7 @@ func (r *Request) checkRecords(topic string, key, value config.Validation, b bat
 		if record.Headers.Len() > 0 {
 			keyID, valueID = r.idHeaders(record.Headers)
 		}
-		if r.bytes > maxBytes || len(r.verdicts) > maxSchemas || r.parsed > maxParsed {
+		if r.bytes > maxBytes || len(r.checks) > maxSchemas || r.parsed > maxParsed {
 			return overBudget(first)
 		}
 		if index%16 == 0 && r.ctx.Err() != nil {
@@ -188,14 +188,14 @@ func (r *Request) check(p *part, header, data []byte) (reason string, err error)
 			return "", err
 		}
 		p.asked.id = f.ID
-		p.last = r.schemaCheck(p)
+		p.last = r.checkFor(p)
 	}
 	if !p.last.admits(f) && !p.last.recent { // perhaps another broker has just registered it
 		if err := r.catchUp(); err != nil {
 			return "", err
 		}
-		delete(r.verdicts, p.asked)
-		p.last = r.schemaCheck(p)
+		delete(r.checks, p.asked)
+		p.last = r.checkFor(p)
 	}
 	switch v := p.last; {
 	case !v.admits(f):
@@ -230,13 +230,13 @@ func (r *Request) catchUp() error {
 	return r.unavailable
 }
 
-func (r *Request) schemaCheck(p *part) *schemaCheck {
-	v := r.verdicts[p.asked]
-	if v == nil {
-		v = r.decide(p.asked, p.Validation)
-		v.recent, r.verdicts[p.asked] = r.caughtUp, v
+func (r *Request) checkFor(p *part) *schemaCheck {
+	c := r.checks[p.asked]
+	if c == nil {
+		c = r.decide(p.asked, p.Validation)
+		c.recent, r.checks[p.asked] = r.caughtUp, c
 	}
-	return v
+	return c
 }
 
 // find charges each schema once, however many topics use it.
@@ -250,8 +250,8 @@ func (r *Request) find(id schema.ID) (*schema.Schema, error) {
 }
 
 // admits reports whether the id of a record belongs to the topic.
-func (v *schemaCheck) admits(f schema.Framed) bool {
-	return v.refusal == "" || hasMessage(f, v.messages)
+func (c *schemaCheck) admits(f schema.Framed) bool {
+	return c.refusal == "" || hasMessage(f, c.messages)
 }
 
 func (r *Request) decide(q question, rules config.Validation) *schemaCheck {
@@ -271,12 +271,12 @@ func (r *Request) decide(q question, rules config.Validation) *schemaCheck {
 	} else if s == nil {
 		return refuse("which is not registered.")
 	}
-	v := new(schemaCheck)
+	c := new(schemaCheck)
 	if rules.Payload {
-		v.schema = s
+		c.schema = s
 	}
 	if byTopic {
-		return v
+		return c
 	}
 	prefix := ""
 	if rules.Strategy == config.TopicRecordNameStrategy {
@@ -289,13 +289,13 @@ func (r *Request) decide(q question, rules config.Validation) *schemaCheck {
 	for _, record := range all {
 		if r.registry.Has(prefix+record.name, q.id) {
 			if record.indexes == nil {
-				return v
+				return c
 			}
-			v.messages = append(v.messages, record.indexes...)
+			c.messages = append(c.messages, record.indexes...)
 		}
 	}
-	if v.refusal = refuse(notUnder, prefix+all[0].name).refusal; v.messages != nil {
-		v.refusal = refuse("which is not registered under the name of this record's message.").refusal
+	if c.refusal = refuse(notUnder, prefix+all[0].name).refusal; c.messages != nil {
+		c.refusal = refuse("which is not registered under the name of this record's message.").refusal
 	}
-	return v
+	return c
 }

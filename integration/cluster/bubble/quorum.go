@@ -65,8 +65,8 @@ func (q *quorum) elect() {
 			leader = q.leader
 		}
 		if !m.paused && leader != m.leader {
-			close(m.reign)
-			m.leader, m.reign = leader, make(chan struct{})
+			close(m.leaderChanged)
+			m.leader, m.leaderChanged = leader, make(chan struct{})
 		}
 	}
 }
@@ -83,11 +83,11 @@ func (q *quorum) hasMajority(node int) bool {
 
 // member is the store of one process. It implements broker.Voter.
 type member struct {
-	q      *quorum
-	node   int
-	paused bool
-	leader int           // as far as this member knows
-	reign  chan struct{} // closed when `leader` changes
+	q             *quorum
+	node          int
+	paused        bool
+	leader        int           // as far as this member knows
+	leaderChanged chan struct{} // closed when `leader` changes
 
 	life    context.Context // ends with Close
 	end     context.CancelFunc
@@ -95,7 +95,7 @@ type member struct {
 }
 
 func (q *quorum) newMember(node int) *member {
-	m := &member{q: q, node: node, leader: -1, reign: make(chan struct{})}
+	m := &member{q: q, node: node, leader: -1, leaderChanged: make(chan struct{})}
 	m.life, m.end = context.WithCancel(context.Background())
 	return m
 }
@@ -239,7 +239,7 @@ func (m *member) Leading() bool { return m.Leader() == int32(m.node+1) }
 func (m *member) LeaderChanged() <-chan struct{} {
 	m.q.mu.Lock()
 	defer m.q.mu.Unlock()
-	return m.reign
+	return m.leaderChanged
 }
 
 func (m *member) VoterProgress(context.Context) map[int32]int64 {

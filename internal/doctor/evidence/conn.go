@@ -9,7 +9,7 @@ import (
 	"blumfeld/internal/doctor"
 )
 
-// maxHeld bounds the signs that one connection keeps open.
+// maxHeld bounds the events that one connection keeps open.
 const maxHeld = 128
 
 // Conn collects the evidence of one connection. A nil Conn collects none.
@@ -28,8 +28,8 @@ type Conn struct {
 }
 
 type hold struct {
-	eventStats *eventStats
-	told       time.Time
+	stats *eventStats
+	told  time.Time
 }
 
 // Open begins a connection that has arrived at the address `local`. Our own commands and pages leave no evidence: they explain themselves.
@@ -50,48 +50,48 @@ func (c *Conn) Close(now time.Time, byClient bool) {
 		return
 	}
 	if byClient && c.batches > 0 && c.records <= 2 && now.Sub(c.began) < 10*time.Second {
-		c.event(event{act: doctor.WritesOnce, name: c.topics[0]}, "", now)
+		c.note(event{act: doctor.WritesOnce, name: c.topics[0]}, "", now)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ledger.mu.Lock()
 	defer c.ledger.mu.Unlock()
 	for _, h := range c.held {
-		h.eventStats.open--
+		h.stats.open--
 	}
 	c.held = nil
 }
 
 // does notes what can happen very often.
-func (c *Conn) does(d event, now time.Time) {
+func (c *Conn) does(e event, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	h, held := c.held[d]
+	h, held := c.held[e]
 	switch full := len(c.held) == maxHeld; {
 	case held && now.Sub(h.told) < time.Second:
-	case full && d.act == doctor.Reads: // it cannot tell all that it receives, so it must not seem to read in vain
+	case full && e.act == doctor.Reads: // it cannot tell all that it receives, so it must not seem to read in vain
 		c.ledger.mu.Lock()
 		defer c.ledger.mu.Unlock()
-		c.ledger.dropped[d.act] = now
+		c.ledger.dropped[e.act] = now
 	case held || !full:
-		c.tell(d, "", now)
+		c.tell(e, "", now)
 	}
 }
 
 // event notes what counts each time. It returns how many open connections have done it.
-func (c *Conn) event(d event, detail string, now time.Time) int {
+func (c *Conn) note(e event, detail string, now time.Time) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.tell(d, cut(detail, maxName), now)
+	return c.tell(e, cut(detail, maxName), now)
 }
 
-func (c *Conn) tell(d event, detail string, now time.Time) (open int) {
-	if len(d.name) > maxName { // the rights on a shortened name would be others
+func (c *Conn) tell(e event, detail string, now time.Time) (open int) {
+	if len(e.name) > maxName { // the rights on a shortened name would be others
 		return 0
 	}
-	d.name = strings.Clone(d.name)
-	k, id := key{d, c.program}, c.id
-	switch d.act {
+	e.name = strings.Clone(e.name)
+	k, id := key{e, c.program}, c.id
+	switch e.act {
 	case owns:
 		k.program = doctor.Client{}
 	case doctor.Arrives:
@@ -101,20 +101,20 @@ func (c *Conn) tell(d event, detail string, now time.Time) (open int) {
 	defer c.ledger.mu.Unlock()
 	s := c.ledger.add(k, now)
 	s.id, s.detail = id, detail
-	h, held := c.held[d]
+	h, held := c.held[e]
 	if !held && len(c.held) == maxHeld {
 		return s.open
 	}
-	if h.eventStats != s { // also after the ledger has dropped the sign
+	if h.stats != s { // also after the ledger has dropped the event
 		s.open++
 	}
-	if !held && !(d.act == doctor.Writes && c.sentBadRecords) {
+	if !held && !(e.act == doctor.Writes && c.sentBadRecords) {
 		s.newest = now
 	}
 	if c.held == nil {
 		c.held = make(map[event]hold)
 	}
-	c.held[d] = hold{s, now}
+	c.held[e] = hold{s, now}
 	return s.open
 }
 
@@ -123,7 +123,7 @@ func (c *Conn) arrives(now time.Time) { c.does(event{act: doctor.Arrives, name: 
 // Faulted notes that a fault rule has applied to a request.
 func (c *Conn) Faulted(now time.Time) {
 	if c != nil {
-		c.event(event{act: doctor.Faulted, name: c.listener}, "", now)
+		c.note(event{act: doctor.Faulted, name: c.listener}, "", now)
 	}
 }
 
@@ -153,9 +153,9 @@ func (c *Conn) Receives(topic string, now time.Time) {
 func (c *Conn) Overtaken(topic string, partition int32, offset, start int64, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	d := event{act: doctor.Overtaken, name: topic}
+	e := event{act: doctor.Overtaken, name: topic}
 	if _, ok := c.held[event{act: doctor.Receives, name: topic}]; ok && offset > 0 {
-		d.code = 1
+		e.code = 1
 	}
-	c.tell(d, fmt.Sprintf("offset %d of partition %d, which began at %d", offset, partition, start), now)
+	c.tell(e, fmt.Sprintf("offset %d of partition %d, which began at %d", offset, partition, start), now)
 }

@@ -14,21 +14,21 @@ import (
 )
 
 const (
-	maxSigns = 512 // of each act, so that a flood of one does not displace the others
-	maxText  = 128
-	maxName  = 255
+	maxEvents = 512 // of each act, so that a flood of one does not displace the others
+	maxText   = 128
+	maxName   = 255
 )
 
 // owns is the act of having initialized a transactional id. It has no client, and is not reported.
 const owns doctor.Act = "owns"
 
-// Ledger has the signs of one broker. A nil Ledger remembers nothing.
+// Ledger counts the events of one broker. A nil Ledger remembers nothing.
 type Ledger struct {
 	NodeID int32
 	Image  func() *metadata.Image
 
 	mu      sync.Mutex
-	signs   map[doctor.Act]map[key]*eventStats
+	stats   map[doctor.Act]map[key]*eventStats
 	dropped map[doctor.Act]time.Time
 }
 
@@ -52,17 +52,17 @@ type eventStats struct {
 
 // add counts a case. The caller holds mu.
 func (l *Ledger) add(k key, now time.Time) *eventStats {
-	if l.signs == nil {
-		l.signs, l.dropped = make(map[doctor.Act]map[key]*eventStats), make(map[doctor.Act]time.Time)
+	if l.stats == nil {
+		l.stats, l.dropped = make(map[doctor.Act]map[key]*eventStats), make(map[doctor.Act]time.Time)
 	}
-	if l.signs[k.act] == nil {
-		l.signs[k.act] = make(map[key]*eventStats)
+	if l.stats[k.act] == nil {
+		l.stats[k.act] = make(map[key]*eventStats)
 	}
-	s := l.signs[k.act][k]
+	s := l.stats[k.act][k]
 	if s == nil {
 		l.makeRoom(k.act, now)
 		s = &eventStats{newest: now.Add(-24 * time.Hour)}
-		l.signs[k.act][k] = s
+		l.stats[k.act][k] = s
 	}
 	s.settings = l.settings(k.event)
 	gap := doctor.SeriesGap
@@ -82,24 +82,24 @@ func (l *Ledger) add(k key, now time.Time) *eventStats {
 }
 
 // settings returns the revision of a topic's configuration, for the acts that it can cause.
-func (l *Ledger) settings(d event) int64 {
-	if d.act == doctor.Overtaken || d.act == doctor.Refused {
-		if t, ok := l.Image().Topic(d.name); ok {
+func (l *Ledger) settings(e event) int64 {
+	if e.act == doctor.Overtaken || e.act == doctor.Refused {
+		if t, ok := l.Image().Topic(e.name); ok {
 			return t.ConfigRevision
 		}
 	}
 	return 0
 }
 
-// makeRoom drops the oldest of a few signs, if possible one without a connection.
+// makeRoom drops the oldest of a few events, if possible one without a connection.
 func (l *Ledger) makeRoom(act doctor.Act, now time.Time) {
-	if len(l.signs[act]) < maxSigns {
+	if len(l.stats[act]) < maxEvents {
 		return
 	}
 	var victim key
 	var worst *eventStats
 	looks := 8
-	for k, s := range l.signs[act] {
+	for k, s := range l.stats[act] {
 		if worst == nil || s.open == 0 && worst.open > 0 || (s.open == 0) == (worst.open == 0) && s.last.Before(worst.last) {
 			victim, worst = k, s
 		}
@@ -107,7 +107,7 @@ func (l *Ledger) makeRoom(act doctor.Act, now time.Time) {
 			break
 		}
 	}
-	delete(l.signs[act], victim)
+	delete(l.stats[act], victim)
 	if worst.open > 0 || now.Sub(worst.last) < doctor.SeriesGap {
 		l.dropped[act] = now
 	}

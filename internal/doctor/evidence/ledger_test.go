@@ -44,8 +44,8 @@ func TestManyLongIDs(t *testing.T) {
 	}
 }
 
-// forget drops all signs, as their limit can.
-func (l *Ledger) forget() { l.signs, l.dropped = nil, nil }
+// forget drops all events, as their limit can.
+func (l *Ledger) forget() { l.stats, l.dropped = nil, nil }
 
 func TestForget(t *testing.T) {
 	l, now := new(Ledger), time.Unix(1, 0)

@@ -81,7 +81,7 @@ func (c *Conn) Refused(in *kmsg.ProduceRequest, topic string, records []byte, ou
 		c.sentBadRecords = true
 		fallthrough
 	case kerr.TopicAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed, kerr.InvalidRequiredAcks, kerr.InvalidTopicException:
-		c.event(event{doctor.Refused, topic, out.ErrorCode}, detail, now)
+		c.note(event{doctor.Refused, topic, out.ErrorCode}, detail, now)
 	default:
 		if malformed == nil && in.TransactionID != nil {
 			c.fenced(*in.TransactionID, b.ProducerEpoch(), out.ErrorCode, now)
@@ -93,12 +93,12 @@ func (c *Conn) Refused(in *kmsg.ProduceRequest, topic string, records []byte, ou
 func (c *Conn) WritesToMirror(topic string, now time.Time) {
 	if c != nil {
 		c.arrives(now)
-		c.event(event{doctor.Refused, topic, kerr.NotEnoughReplicas.Code}, "the topic is a read-only mirror", now)
+		c.note(event{doctor.Refused, topic, kerr.NotEnoughReplicas.Code}, "the topic is a read-only mirror", now)
 	}
 }
 
 func (c *Conn) fenced(id string, epoch, code int16, now time.Time) {
 	if code == kerr.ProducerFenced.Code || code == kerr.InvalidProducerEpoch.Code {
-		c.event(event{doctor.Fenced, id, epoch}, "", now)
+		c.note(event{doctor.Fenced, id, epoch}, "", now)
 	}
 }

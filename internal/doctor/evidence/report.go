@@ -56,8 +56,8 @@ func (l *Ledger) addSigns(r *doctor.Report) {
 	for act, at := range l.dropped {
 		r.Dropped[act] = at.Sub(r.Now)
 	}
-	for _, signs := range l.signs {
-		for k, s := range signs {
+	for _, stats := range l.stats {
+		for k, s := range stats {
 			k.program.ID = s.id
 			r.Signs = append(r.Signs, doctor.Sign{
 				Act: k.act, Client: k.program, Name: k.name, Code: k.code, Detail: s.detail, Count: s.count,
@@ -108,9 +108,9 @@ func (p Reporter) addLogs(r *doctor.Report, rights rpc.Rights) {
 				continue
 			}
 			at := partition.Offsets()
-			marks, written := partition.Trail().Marks()
+			times, written := partition.Trail().Marks()
 			l := doctor.Log{Partition: int32(i), Start: at.LogStart, Stable: at.LastStable, End: at.HighWatermark, Written: min(written, at.HighWatermark)}
-			for _, m := range marks {
+			for _, m := range times {
 				l.Marks = append(l.Marks, doctor.WriteTime{At: time.UnixMilli(m.UnixMilli).Sub(r.Now), Offset: m.Offset})
 			}
 			r.Logs[t.Name] = append(r.Logs[t.Name], l)

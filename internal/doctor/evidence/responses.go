@@ -47,8 +47,8 @@ func (c *Conn) Answered(request kmsg.Request, response kmsg.Response, now time.T
 			return
 		}
 		c.arrives(now)
-		if c.event(event{act: owns, name: *in.TransactionalID}, "", now) > 1 && (in.Version < 3 || in.ProducerID < 0) {
-			c.event(event{act: doctor.TakesOver, name: *in.TransactionalID}, "", now)
+		if c.note(event{act: owns, name: *in.TransactionalID}, "", now) > 1 && (in.Version < 3 || in.ProducerID < 0) {
+			c.note(event{act: doctor.TakesOver, name: *in.TransactionalID}, "", now)
 		}
 	case *kmsg.AddPartitionsToTxnResponse:
 		if in := request.(*kmsg.AddPartitionsToTxnRequest); len(out.Topics) > 0 && len(out.Topics[0].Partitions) > 0 {
@@ -75,17 +75,17 @@ func (c *Conn) metadata(out *kmsg.MetadataResponse, now time.Time) {
 		return
 	}
 	host, port := out.Brokers[i].Host, strconv.Itoa(int(out.Brokers[i].Port))
-	d := event{doctor.Directed, c.listener, doctor.OtherAddress}
+	e := event{doctor.Directed, c.listener, doctor.OtherAddress}
 	if !found {
-		d.act = doctor.Greeted
+		e.act = doctor.Greeted
 	}
 	switch localHost, localPort, _ := net.SplitHostPort(c.local); {
 	case isLoopback(host) && !isLoopback(localHost) && localHost != c.program.Host:
-		d.code = doctor.LoopbackAddress
+		e.code = doctor.LoopbackAddress
 	case port == localPort && localHost != "localhost" && (host == localHost || isLoopback(host)): // "localhost" is a published port, whose number is unknown
 		return
 	}
-	c.event(d, net.JoinHostPort(host, port), now)
+	c.note(e, net.JoinHostPort(host, port), now)
 }
 
 func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-const maxMarks = 12
+const maxTimes = 12
 
 // WriteTime says when a record was written.
 type WriteTime struct{ UnixMilli, Offset int64 }
@@ -16,38 +16,38 @@ type WriteTime struct{ UnixMilli, Offset int64 }
 // Trail is safe for concurrent use, and its zero value is empty. Of two appends at the same time, it can miss one.
 type Trail struct {
 	end   atomic.Int64
-	marks atomic.Pointer[[]WriteTime] // never changed in place
+	times atomic.Pointer[[]WriteTime] // never changed in place
 }
 
-// Add notes an append. It sets a mark if the last one is older than `every`.
+// Add notes an append. It keeps the time if the last kept one is older than `every`.
 func (t *Trail) Add(now time.Time, every time.Duration, base, end int64) {
 	t.end.Store(end)
-	if marks, _ := t.Marks(); marks == nil || now.UnixMilli()-marks[len(marks)-1].UnixMilli >= every.Milliseconds() {
-		t.marks.Store(new(thinned(slices.Concat(marks, []WriteTime{{now.UnixMilli(), base}}))))
+	if times, _ := t.Marks(); times == nil || now.UnixMilli()-times[len(times)-1].UnixMilli >= every.Milliseconds() {
+		t.times.Store(new(thinned(slices.Concat(times, []WriteTime{{now.UnixMilli(), base}}))))
 	}
 }
 
-// thinned drops the mark that leaves the smallest gap for its age.
-func thinned(marks []WriteTime) []WriteTime {
-	if len(marks) <= maxMarks {
-		return marks
+// thinned drops the time that leaves the smallest gap for its age.
+func thinned(times []WriteTime) []WriteTime {
+	if len(times) <= maxTimes {
+		return times
 	}
 	gap := func(i int) float64 {
-		return float64(marks[i+1].UnixMilli-marks[i-1].UnixMilli) / float64(marks[maxMarks].UnixMilli-marks[i-1].UnixMilli)
+		return float64(times[i+1].UnixMilli-times[i-1].UnixMilli) / float64(times[maxTimes].UnixMilli-times[i-1].UnixMilli)
 	}
 	drop := 1
-	for i := 2; i < maxMarks; i++ {
+	for i := 2; i < maxTimes; i++ {
 		if gap(i) < gap(drop) {
 			drop = i
 		}
 	}
-	return slices.Delete(marks, drop, drop+1)
+	return slices.Delete(times, drop, drop+1)
 }
 
-// Marks returns the marks, the oldest first, and the offset after the last record.
-func (t *Trail) Marks() (marks []WriteTime, end int64) {
-	if p := t.marks.Load(); p != nil {
-		marks = *p
+// Marks returns the write times, the oldest first, and the offset after the last record.
+func (t *Trail) Marks() (times []WriteTime, end int64) {
+	if p := t.times.Load(); p != nil {
+		times = *p
 	}
-	return marks, t.end.Load()
+	return times, t.end.Load()
 }

@@ -45,24 +45,24 @@ const (
 )
 
 // Step returns the hooks for the manager.
-func (k *Syncer) Step() manager.Step {
-	return manager.Step{Name: "acls", Plan: k.plan, Poll: k.poll, BeforeSeal: k.beforeSeal, AfterSeal: k.prove, Delete: k.release}
+func (s *Syncer) Step() manager.Step {
+	return manager.Step{Name: "acls", Plan: s.plan, Poll: s.poll, BeforeSeal: s.beforeSeal, AfterSeal: s.prove, Delete: s.release}
 }
 
-func (k *Syncer) plan(ctx context.Context, j *manager.Job, p *mirror.Plan) error {
-	return k.follow(ctx, j, &p.Extras, true)
+func (s *Syncer) plan(ctx context.Context, j *manager.Job, p *mirror.Plan) error {
+	return s.follow(ctx, j, &p.Extras, true)
 }
 
-func (k *Syncer) poll(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
-	return again(func() error { return k.follow(ctx, j, e, false) })
+func (s *Syncer) poll(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+	return again(func() error { return s.follow(ctx, j, e, false) })
 }
 
 // beforeSeal is the last poll, so it cannot leave anything to the next.
-func (k *Syncer) beforeSeal(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+func (s *Syncer) beforeSeal(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
 	if j.Source == nil {
 		return nil
 	}
-	err := k.poll(ctx, j, e)
+	err := s.poll(ctx, j, e)
 	if at := slices.IndexFunc(e.Warnings, func(n mirror.Note) bool { return n.Kind == kindDelayed }); at >= 0 {
 		return errors.New(e.Warnings[at].Text)
 	}
@@ -70,8 +70,8 @@ func (k *Syncer) beforeSeal(ctx context.Context, j *manager.Job, e *mirror.Extra
 }
 
 // Operations returns the handlers of the calls.
-func (k *Syncer) Operations() map[rpc.Op]rpc.Handler {
-	return map[rpc.Op]rpc.Handler{rpc.MirrorACLs: k.serveConfirm, rpc.MirrorFence: k.serveFence, rpc.MirrorNames: k.serveNames}
+func (s *Syncer) Operations() map[rpc.Op]rpc.Handler {
+	return map[rpc.Op]rpc.Handler{rpc.MirrorACLs: s.serveConfirm, rpc.MirrorFence: s.serveFence, rpc.MirrorNames: s.serveNames}
 }
 
 func again(attempt func() error) (err error) {
@@ -98,12 +98,12 @@ func warn(e *mirror.Extras, kind, remedy, format string, args ...any) {
 }
 
 // follow compares the source's ACLs with ours. Unless it has read all of them, it changes nothing.
-func (k *Syncer) follow(ctx context.Context, j *manager.Job, e *mirror.Extras, onlyPlan bool) error {
-	l, err := k.open(ctx, j.Spec.Name)
+func (s *Syncer) follow(ctx context.Context, j *manager.Job, e *mirror.Extras, onlyPlan bool) error {
+	l, err := s.open(ctx, j.Spec.Name)
 	if err != nil {
 		return err
 	}
-	theirs, err := k.read(ctx, j, e)
+	theirs, err := s.read(ctx, j, e)
 	if err != nil {
 		return err
 	}
@@ -115,8 +115,8 @@ func (k *Syncer) follow(ctx context.Context, j *manager.Job, e *mirror.Extras, o
 		f.copying = j.Topics
 	}
 	copied, waiting := len(f.copied), l.reasons()
-	if theirs != nil && k.Policy != nil {
-		if err := k.addNames(ctx, j, &f); err != nil {
+	if theirs != nil && s.Policy != nil {
+		if err := s.addNames(ctx, j, &f); err != nil {
 			warn(e, kindDelayed, "", "new ACLs on groups and transactional ids wait: %v", err)
 		}
 		d := decide(f)
@@ -132,7 +132,7 @@ func (k *Syncer) follow(ctx context.Context, j *manager.Job, e *mirror.Extras, o
 		warn(e, "no_authorizer", "Start this cluster with --secure, or set authorizer.class.name.",
 			"the source has %d ACLs, but this cluster has no authorizer: they are not copied, and everybody can read the copies", len(theirs))
 	}
-	k.report(e, j, f, copied, waiting)
+	s.report(e, j, f, copied, waiting)
 	if users := missingUsers(ctx, j.Source, theirs, l.image); len(users) > 0 {
 		if e.ACLs == nil {
 			e.ACLs = new(mirror.ACLs)
@@ -147,8 +147,8 @@ func (k *Syncer) follow(ctx context.Context, j *manager.Job, e *mirror.Extras, o
 }
 
 // read returns the source's ACLs without our fences, or nil if the source does not show them.
-func (k *Syncer) read(ctx context.Context, j *manager.Job, e *mirror.Extras) (set, error) {
-	before, err := k.fences(ctx, j.Spec.ClusterID, "") // a fence can come or go during the read
+func (s *Syncer) read(ctx context.Context, j *manager.Job, e *mirror.Extras) (set, error) {
+	before, err := s.fences(ctx, j.Spec.ClusterID, "") // a fence can come or go during the read
 	if err != nil {
 		return nil, err
 	}
@@ -167,22 +167,22 @@ func (k *Syncer) read(ctx context.Context, j *manager.Job, e *mirror.Extras) (se
 	case skipped > 0:
 		warn(e, "acls_skipped", "", "%d ACLs of the source have no meaning here, and are not copied", skipped)
 	}
-	after, err := k.fences(ctx, j.Spec.ClusterID, "")
+	after, err := s.fences(ctx, j.Spec.ClusterID, "")
 	for _, a := range slices.Concat(before.Others, after.Others) {
 		delete(theirs, a.Binding())
 	}
 	return theirs, err
 }
 
-func (k *Syncer) report(e *mirror.Extras, j *manager.Job, f facts, copied int, waiting map[acl.Binding]string) {
+func (s *Syncer) report(e *mirror.Extras, j *manager.Job, f facts, copied int, waiting map[acl.Binding]string) {
 	if all := listed(waiting); copied+len(all) > 0 {
 		shown := min(len(all), maxShown)
 		e.ACLs = &mirror.ACLs{Copied: copied, Waiting: slices.Clone(all[:shown]), More: len(all) - shown}
 	}
-	if k.Policy == nil {
+	if s.Policy == nil {
 		return
 	}
-	if k.Policy.AllowIfNone && len(waiting) > 0 {
+	if s.Policy.AllowIfNone && len(waiting) > 0 {
 		warn(e, "acls_open", "", "with allow.everyone.if.no.acl.found, everybody can use a copy whose ACLs all wait")
 	}
 	if at := slices.IndexFunc(j.Topics, func(topic string) bool {
@@ -195,39 +195,39 @@ func (k *Syncer) report(e *mirror.Extras, j *manager.Job, f facts, copied int, w
 }
 
 // prove tells what is stored, for a promotion that has not asked the source.
-func (k *Syncer) prove(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
-	if e.ACLs != nil || k.Policy == nil {
+func (s *Syncer) prove(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+	if e.ACLs != nil || s.Policy == nil {
 		return nil
 	}
-	l, f, err := k.stored(ctx, j.Spec.Name)
+	l, f, err := s.stored(ctx, j.Spec.Name)
 	if err == nil {
-		k.report(e, j, f, len(f.copied), l.reasons())
+		s.report(e, j, f, len(f.copied), l.reasons())
 	}
 	return err
 }
 
-func (k *Syncer) stored(ctx context.Context, name string) (l *ledger, f facts, err error) {
-	if l, err = k.open(ctx, name); err == nil {
+func (s *Syncer) stored(ctx context.Context, name string) (l *ledger, f facts, err error) {
+	if l, err = s.open(ctx, name); err == nil {
 		f, err = l.facts(ctx)
 	}
 	return l, f, err
 }
 
 // serveConfirm needs no source, which a standby has lost when its ACLs matter. It stores no confirmation: an ACL that goes and returns waits again.
-func (k *Syncer) serveConfirm(ctx context.Context, call rpc.Call, _ rpc.Rights) (any, []byte, error) {
+func (s *Syncer) serveConfirm(ctx context.Context, call rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var c mirror.Confirm
 	err := json.Unmarshal(call.Args, &c)
 	var result mirror.ACLs
 	if err == nil {
-		err = again(func() error { return k.confirm(ctx, c, &result) })
+		err = again(func() error { return s.confirm(ctx, c, &result) })
 	}
 	return result, nil, err
 }
 
-func (k *Syncer) confirm(ctx context.Context, c mirror.Confirm, result *mirror.ACLs) error {
-	l, f, err := k.stored(ctx, c.Name)
+func (s *Syncer) confirm(ctx context.Context, c mirror.Confirm, result *mirror.ACLs) error {
+	l, f, err := s.stored(ctx, c.Name)
 	if err == nil {
 		_, err = specOf(l.image, c.Name)
 	}
@@ -251,9 +251,9 @@ func (k *Syncer) confirm(ctx context.Context, c mirror.Confirm, result *mirror.A
 }
 
 // release leaves the copied ACLs to this cluster if anything was promoted. Otherwise they go with the mirror.
-func (k *Syncer) release(ctx context.Context, j *manager.Job) error {
+func (s *Syncer) release(ctx context.Context, j *manager.Job) error {
 	return again(func() error {
-		l, f, err := k.stored(ctx, j.Spec.Name)
+		l, f, err := s.stored(ctx, j.Spec.Name)
 		if err != nil {
 			return err
 		}

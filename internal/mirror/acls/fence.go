@@ -25,8 +25,8 @@ const callTimeout = 30 * time.Second
 // fencesOf begins the keys MIRROR/ID of the ACLs that commands have added to a source. They outlive their mirror, as the fence does.
 func fencesOf(clusterID string) string { return "mirror-fences/" + url.PathEscape(clusterID) + "/" }
 
-func (k *Syncer) fences(ctx context.Context, clusterID, name string) (r mirror.FenceRecord, err error) {
-	kvs, _, err := k.Store.Range(ctx, fencesOf(clusterID))
+func (s *Syncer) fences(ctx context.Context, clusterID, name string) (r mirror.FenceRecord, err error) {
+	kvs, _, err := s.Store.Range(ctx, fencesOf(clusterID))
 	for _, kv := range kvs {
 		switch a := (mirror.ACL{}); {
 		case json.Unmarshal(kv.Value, &a) != nil:
@@ -39,18 +39,18 @@ func (k *Syncer) fences(ctx context.Context, clusterID, name string) (r mirror.F
 	return r, err
 }
 
-func (k *Syncer) serveFence(ctx context.Context, call rpc.Call, _ rpc.Rights) (any, []byte, error) {
+func (s *Syncer) serveFence(ctx context.Context, call rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var c mirror.FenceCall
 	if err := json.Unmarshal(call.Args, &c); err != nil {
 		return nil, nil, err
 	}
-	image, err := k.Controller.Sync(ctx)
+	image, err := s.Controller.Sync(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	r, err := k.fences(ctx, c.ClusterID, c.Name)
+	r, err := s.fences(ctx, c.ClusterID, c.Name)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -63,10 +63,10 @@ func (k *Syncer) serveFence(ctx context.Context, call rpc.Call, _ rpc.Rights) (a
 		return nil, nil, err
 	}
 	if !asks {
-		return r, nil, k.record(ctx, c)
+		return r, nil, s.record(ctx, c)
 	}
 	login, _ := image.MirrorLogins().Get(c.Name)
-	from, err := k.Open(spec, login)
+	from, err := s.Open(spec, login)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -79,7 +79,7 @@ func (k *Syncer) serveFence(ctx context.Context, call rpc.Call, _ rpc.Rights) (a
 	return r, nil, err
 }
 
-func (k *Syncer) record(ctx context.Context, c mirror.FenceCall) error {
+func (s *Syncer) record(ctx context.Context, c mirror.FenceCall) error {
 	var ops []store.Op
 	seen := set{}
 	for i, a := range slices.Concat(c.Add, c.Forget) {
@@ -96,7 +96,7 @@ func (k *Syncer) record(ctx context.Context, c mirror.FenceCall) error {
 		}
 	}
 	for some := range store.ChunkOps(ops) {
-		if _, _, err := k.Store.Txn(ctx, nil, some); err != nil {
+		if _, _, err := s.Store.Txn(ctx, nil, some); err != nil {
 			return err
 		}
 	}

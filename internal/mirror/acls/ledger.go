@@ -45,9 +45,9 @@ func (l *ledger) key(id string) string { return manager.Key(l.name, "acls/"+id) 
 
 const turnID = "turn"
 
-func (k *Syncer) open(ctx context.Context, name string) (*ledger, error) {
-	l := &ledger{Syncer: k, name: name, waiting: make(map[string]mirror.ACL), claims: make(map[string]store.KV)}
-	kvs, _, err := k.Store.Range(ctx, l.key(""))
+func (s *Syncer) open(ctx context.Context, name string) (*ledger, error) {
+	l := &ledger{Syncer: s, name: name, waiting: make(map[string]mirror.ACL), claims: make(map[string]store.KV)}
+	kvs, _, err := s.Store.Range(ctx, l.key(""))
 	for _, kv := range kvs {
 		if a := (mirror.ACL{}); kv.Key == l.key(turnID) {
 			l.turn = kv.ModRevision

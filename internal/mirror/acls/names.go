@@ -25,9 +25,9 @@ type names struct {
 }
 
 // addNames finds out whose the groups and transactional ids are, for the ACLs that can change. After an error, none counts as mirrored.
-func (k *Syncer) addNames(ctx context.Context, j *manager.Job, f *facts) error {
+func (s *Syncer) addNames(ctx context.Context, j *manager.Job, f *facts) error {
 	f.groups, f.own = make(map[string]bool), make(map[acl.Resource]bool)
-	image, asked, anyGroup := k.Controller.Image(), make(map[int32][]acl.Resource), false
+	image, asked, anyGroup := s.Controller.Image(), make(map[int32][]acl.Resource), false
 	for _, some := range []set{f.source, f.copied} {
 		for b := range some {
 			_, seen := f.own[b.Resource]
@@ -40,14 +40,14 @@ func (k *Syncer) addNames(ctx context.Context, j *manager.Job, f *facts) error {
 			}
 			t, exists := image.Topic(topic)
 			if f.own[b.Resource] = exists; exists { // until its coordinator says otherwise
-				leader := t.Partitions[k.PartitionOf(b.Name, len(t.Partitions))].Leader
+				leader := t.Partitions[s.PartitionOf(b.Name, len(t.Partitions))].Leader
 				asked[leader] = append(asked[leader], b.Resource)
 			}
 		}
 	}
 	for broker, all := range asked {
 		for some := range slices.Chunk(all, 100) {
-			unused, err := k.askNames(ctx, broker, names{j.Spec.Name, some})
+			unused, err := s.askNames(ctx, broker, names{j.Spec.Name, some})
 			if err != nil {
 				return fmt.Errorf("their coordinator here does not answer: %w", err)
 			}
@@ -69,32 +69,32 @@ func (k *Syncer) addNames(ctx context.Context, j *manager.Job, f *facts) error {
 	return err
 }
 
-func (k *Syncer) askNames(ctx context.Context, broker int32, q names) (unused names, err error) {
-	if broker == k.NodeID {
-		return k.unused(ctx, q)
+func (s *Syncer) askNames(ctx context.Context, broker int32, q names) (unused names, err error) {
+	if broker == s.NodeID {
+		return s.unused(ctx, q)
 	} else if broker == metadata.NoLeader {
 		return unused, kerr.CoordinatorNotAvailable
 	}
 	_, err = rpc.New(rpc.MirrorNames, 0, q, nil).Do(func(in kmsg.Request) (kmsg.Response, error) {
-		out, err := k.Brokers.Ask(ctx, broker, peer.LagLane, in, 0)
+		out, err := s.Brokers.Ask(ctx, broker, peer.LagLane, in, 0)
 		return out.Body, err
 	}, &unused)
 	return unused, err
 }
 
-func (k *Syncer) serveNames(ctx context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
+func (s *Syncer) serveNames(ctx context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
 	var q names
 	if err := json.Unmarshal(c.Args, &q); err != nil {
 		return nil, nil, err
 	}
-	unused, err := k.unused(ctx, q)
+	unused, err := s.unused(ctx, q)
 	return unused, nil, err
 }
 
 // unused leaves out the transactional ids that exist here, and the groups that have members or offsets outside the mirror.
-func (k *Syncer) unused(ctx context.Context, q names) (unused names, _ error) {
-	image, active := k.Controller.Image(), make(map[string]bool)
-	for _, g := range k.Groups.Survey() {
+func (s *Syncer) unused(ctx context.Context, q names) (unused names, _ error) {
+	image, active := s.Controller.Image(), make(map[string]bool)
+	for _, g := range s.Groups.Survey() {
 		active[g.Group] = g.Members > 0 || !slices.Contains([]string{"", "consumer", "share"}, g.ProtocolType)
 	}
 	foreign := func(t *metadata.Topic, ok bool) bool {
@@ -103,14 +103,14 @@ func (k *Syncer) unused(ctx context.Context, q names) (unused names, _ error) {
 	outside := func(o group.CommittedOffset) bool { return foreign(image.Topic(o.Topic)) }
 	for _, r := range q.Resources {
 		if r.Type == acl.GroupType {
-			shares, err := k.Groups.InitializedShares(r.Name)
+			shares, err := s.Groups.InitializedShares(r.Name)
 			if err != nil {
 				return unused, err
 			}
 			for id := range shares {
 				active[r.Name] = active[r.Name] || foreign(image.TopicByID(id))
 			}
-			if got := k.Groups.FetchOffsets(group.FetchRequest{Group: r.Name, MemberEpoch: -1}); got.Err != nil {
+			if got := s.Groups.FetchOffsets(group.FetchRequest{Group: r.Name, MemberEpoch: -1}); got.Err != nil {
 				return unused, got.Err
 			} else if !active[r.Name] && !slices.ContainsFunc(got.Offsets, outside) {
 				unused.Resources = append(unused.Resources, r)
@@ -118,7 +118,7 @@ func (k *Syncer) unused(ctx context.Context, q names) (unused names, _ error) {
 			continue
 		}
 		select {
-		case d := <-k.Txns.Describe(r.Name):
+		case d := <-s.Txns.Describe(r.Name):
 			if errors.Is(d.Err, kerr.TransactionalIDNotFound) {
 				unused.Resources = append(unused.Resources, r)
 			} else if d.Err != nil {

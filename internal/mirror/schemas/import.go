@@ -23,7 +23,7 @@ type passKey struct {
 	last   bool // of a promotion
 }
 
-// pass is an import, which can take several turns. Whoever works on it has taken it out of keeper.passes.
+// pass is an import, which can take several turns. Whoever works on it has taken it out of syncer.passes.
 type pass struct {
 	revision     int64    // of the mirror
 	reading      *reading // nil between two imports
@@ -32,21 +32,21 @@ type pass struct {
 	result       mirror.Extras // of the last complete one
 }
 
-func (k *syncer) take(j *manager.Job, key passKey) *pass {
-	if p, ok := k.passes.LoadAndDelete(key); ok && p.(*pass).revision == j.Revision {
+func (s *syncer) take(j *manager.Job, key passKey) *pass {
+	if p, ok := s.passes.LoadAndDelete(key); ok && p.(*pass).revision == j.Revision {
 		return p.(*pass)
 	}
 	return &pass{revision: j.Revision, result: mirror.Extras{Schemas: &mirror.Schemas{From: j.Spec.Registry, Copied: -1}}}
 }
 
-func (k *syncer) forget(_ context.Context, j *manager.Job) error {
-	k.passes.Delete(passKey{j.Spec.Name, false})
-	k.passes.Delete(passKey{j.Spec.Name, true})
+func (s *syncer) forget(_ context.Context, j *manager.Job) error {
+	s.passes.Delete(passKey{j.Spec.Name, false})
+	s.passes.Delete(passKey{j.Spec.Name, true})
 	return nil
 }
 
 // turn goes on with an import. If that is not complete yet, p.reading stays set.
-func (k *syncer) turn(ctx context.Context, j *manager.Job, p *pass, onlyPlan bool) error {
+func (s *syncer) turn(ctx context.Context, j *manager.Job, p *pass, onlyPlan bool) error {
 	if p.reading == nil || time.Since(p.ended) > 3*turnTime {
 		p.reading, p.began = &reading{url: j.Spec.Registry}, time.Now()
 	}
@@ -59,7 +59,7 @@ func (k *syncer) turn(ctx context.Context, j *manager.Job, p *pass, onlyPlan boo
 		err = fmt.Errorf("cannot read the registry at %s: %s", j.Spec.Registry, source.Text(err.Error()))
 	} else {
 		var wrote bool
-		wrote, err = k.store(ctx, j, subjects, p, onlyPlan)
+		wrote, err = s.store(ctx, j, subjects, p, onlyPlan)
 		advanced = advanced || wrote
 	}
 	if p.ended = time.Now(); err != nil && ctx.Err() != nil && advanced {
@@ -71,8 +71,8 @@ func (k *syncer) turn(ctx context.Context, j *manager.Job, p *pass, onlyPlan boo
 	return err
 }
 
-func (k *syncer) store(ctx context.Context, j *manager.Job, subjects []subject, p *pass, onlyPlan bool) (wrote bool, err error) {
-	here, err := k.registry.State(ctx, true)
+func (s *syncer) store(ctx context.Context, j *manager.Job, subjects []subject, p *pass, onlyPlan bool) (wrote bool, err error) {
+	here, err := s.registry.State(ctx, true)
 	if err != nil {
 		return false, err
 	}
@@ -82,17 +82,17 @@ func (k *syncer) store(ctx context.Context, j *manager.Job, subjects []subject, 
 	end, save := here.Next(), pretend(here)
 	if !onlyPlan {
 		highest := map[string]int{registry.DefaultContext: 0}
-		for _, s := range subjects {
-			for _, e := range s.versions {
-				if context := registry.ContextOf(s.name); e.ID <= maxID {
+		for _, sub := range subjects {
+			for _, e := range sub.versions {
+				if context := registry.ContextOf(sub.name); e.ID <= maxID {
 					highest[context] = max(highest[context], e.ID)
 				}
 			}
 		}
-		if err := k.registry.AvoidIDs(ctx, highest); err != nil { // both registries go on giving ids
+		if err := s.registry.AvoidIDs(ctx, highest); err != nil { // both registries go on giving ids
 			return false, err
 		}
-		save = func(e registry.Entry, c *registry.Config) error { return k.registry.Import(ctx, e, c) }
+		save = func(e registry.Entry, c *registry.Config) error { return s.registry.Import(ctx, e, c) }
 	}
 	copied, conflicts, err := merge(here, subjects, func(e registry.Entry, c *registry.Config) error {
 		if err := ctx.Err(); err != nil {
@@ -101,7 +101,7 @@ func (k *syncer) store(ctx context.Context, j *manager.Job, subjects []subject, 
 		return save(e, c)
 	})
 	if err != nil {
-		now, unknown := k.registry.State(ctx, false)
+		now, unknown := s.registry.State(ctx, false)
 		return unknown == nil && now.Next() > end, err
 	}
 	p.result = mirror.Extras{Schemas: &mirror.Schemas{From: j.Spec.Registry, Copied: copied}}
@@ -118,37 +118,37 @@ func (p *pass) show(e *mirror.Extras) {
 	e.Schemas, e.Warnings = p.result.Schemas, slices.Concat(e.Warnings, p.result.Warnings)
 }
 
-func (k *syncer) planImport(ctx context.Context, j *manager.Job, plan *mirror.Plan) error {
-	if err := k.registry.CheckWritable(); err != nil {
+func (s *syncer) planImport(ctx context.Context, j *manager.Job, plan *mirror.Plan) error {
+	if err := s.registry.CheckWritable(); err != nil {
 		return err
 	}
-	p := k.take(j, passKey{})
-	err := k.turn(ctx, j, p, true)
+	p := s.take(j, passKey{})
+	err := s.turn(ctx, j, p, true)
 	if p.show(&plan.Extras); p.reading != nil {
 		warn(&plan.Extras, "schemas_unread", "The status will name conflicts.", "the registry is too large or too slow to be checked now")
 	}
 	return err
 }
 
-func (k *syncer) pollImport(ctx context.Context, j *manager.Job, e *mirror.Extras) (err error) {
+func (s *syncer) pollImport(ctx context.Context, j *manager.Job, e *mirror.Extras) (err error) {
 	key := passKey{j.Spec.Name, false}
-	p := k.take(j, key)
-	defer k.passes.Store(key, p)
+	p := s.take(j, key)
+	defer s.passes.Store(key, p)
 	if p.reading != nil || time.Since(p.ended) >= restFactor*p.ended.Sub(p.began) {
-		err = k.turn(ctx, j, p, false)
+		err = s.turn(ctx, j, p, false)
 	}
 	p.show(e)
 	return err
 }
 
 // lastImport succeeds after an import that has begun when the source had all its records.
-func (k *syncer) lastImport(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+func (s *syncer) lastImport(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
 	if j.Source == nil {
 		warn(e, "schemas_missing", "", "the newest schemas of %s may be missing", j.Spec.Registry)
 		return nil
 	}
 	key := passKey{j.Spec.Name, true}
-	p := k.take(j, key)
+	p := s.take(j, key)
 	var ends int64
 	for _, at := range j.Progress {
 		ends += at.End
@@ -156,9 +156,9 @@ func (k *syncer) lastImport(ctx context.Context, j *manager.Job, e *mirror.Extra
 	if ends != p.ends {
 		p.reading, p.ends = nil, ends
 	}
-	err := k.turn(ctx, j, p, false)
+	err := s.turn(ctx, j, p, false)
 	if p.show(e); p.reading != nil {
-		k.passes.Store(key, p)
+		s.passes.Store(key, p)
 		return fmt.Errorf("the registry at %s is read once more", j.Spec.Registry)
 	}
 	return err

@@ -27,8 +27,8 @@ type syncer struct {
 
 // Step returns the hooks for the manager.
 func Step(values config.Values, r *service.Service) manager.Step {
-	k := &syncer{values: values, registry: r}
-	return manager.Step{Name: "schemas", Samples: true, Takes: takes, Plan: k.plan, Poll: k.poll, BeforeSeal: k.beforeSeal, AfterSeal: k.afterSeal, Delete: k.forget}
+	s := &syncer{values: values, registry: r}
+	return manager.Step{Name: "schemas", Samples: true, Takes: takes, Plan: s.plan, Poll: s.poll, BeforeSeal: s.beforeSeal, AfterSeal: s.afterSeal, Delete: s.forget}
 }
 
 // takes adds the topic to any choice, because records are unreadable without their schemas.
@@ -55,18 +55,18 @@ func measure(state *registry.State) (versions, size int) {
 
 const byURL = "--from-registry URL copies them from their registry, beside those of this cluster."
 
-func (k *syncer) plan(ctx context.Context, j *manager.Job, p *mirror.Plan) error {
+func (s *syncer) plan(ctx context.Context, j *manager.Job, p *mirror.Plan) error {
 	shown := slices.Contains(j.Topics, topic)
 	switch {
 	case j.Spec.Registry != "":
-		return k.planImport(ctx, j, p)
+		return s.planImport(ctx, j, p)
 	case j.Spec.NoSchemas != "":
 		warn(&p.Extras, "no_schemas", byURL, "the source's schemas are not copied: %s", j.Spec.NoSchemas)
 		return nil
 	case j.Spec.Exclude.Match(topic):
 		return nil
 	}
-	state, err := k.registry.State(ctx, true)
+	state, err := s.registry.State(ctx, true)
 	if err != nil {
 		return fmt.Errorf("%w; --exclude %s leaves them out", err, topic)
 	}
@@ -92,12 +92,12 @@ func (k *syncer) plan(ctx context.Context, j *manager.Job, p *mirror.Plan) error
 	return nil
 }
 
-func (k *syncer) poll(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+func (s *syncer) poll(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
 	if j.Spec.Registry != "" {
-		return k.pollImport(ctx, j, e)
+		return s.pollImport(ctx, j, e)
 	}
 	if slices.Contains(j.Topics, topic) {
-		if _, err := k.look(ctx, e); err != nil { // the state of its partition tells whether that is a problem
+		if _, err := s.look(ctx, e); err != nil { // the state of its partition tells whether that is a problem
 			warn(e, "schemas_unread", "", "%v", err)
 		}
 		if p, ok := j.Progress[manager.Place{Topic: topic}]; !ok || p.Reached < max(p.SourceEnd, 0) {
@@ -108,18 +108,18 @@ func (k *syncer) poll(ctx context.Context, j *manager.Job, e *mirror.Extras) err
 }
 
 // look keeps our ids away from the source's long before a promotion: copied records can outlive the copied topic, or be ahead of it.
-func (k *syncer) look(ctx context.Context, e *mirror.Extras) (*registry.State, error) {
+func (s *syncer) look(ctx context.Context, e *mirror.Extras) (*registry.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	e.Schemas = &mirror.Schemas{From: topic, Copied: -1}
-	state, err := k.registry.State(ctx, true)
+	state, err := s.registry.State(ctx, true)
 	if err != nil {
 		return nil, err
 	}
 	e.Schemas.Copied, _ = measure(state)
 	highest := state.HighestIDs()
 	highest[registry.DefaultContext] = state.HighestID(registry.DefaultContext)
-	return state, k.registry.AvoidIDs(ctx, highest)
+	return state, s.registry.AvoidIDs(ctx, highest)
 }
 
 func copies(j *manager.Job) bool {
@@ -128,30 +128,30 @@ func copies(j *manager.Job) bool {
 }
 
 // beforeSeal adopts the topic while it is still read-only. So no client can write to it, and the registry can as soon as it is promoted.
-func (k *syncer) beforeSeal(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+func (s *syncer) beforeSeal(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
 	if j.Spec.Registry != "" {
-		return k.lastImport(ctx, j, e)
+		return s.lastImport(ctx, j, e)
 	}
-	if !copies(j) || !slices.Contains(j.Topics, topic) || !config.SchemaRegistryEnable.Of(k.values) { // another registry can go on with it
+	if !copies(j) || !slices.Contains(j.Topics, topic) || !config.SchemaRegistryEnable.Of(s.values) { // another registry can go on with it
 		return nil
 	}
-	state, err := k.look(ctx, e)
+	state, err := s.look(ctx, e)
 	if err != nil && !j.Force {
 		return err
 	}
 	if err == nil && state.EffectiveMode("") != registry.ReadWrite {
 		warn(e, "schemas_mode", "`blumfeld schema mode` changes it.", "the registry has the source's mode, %.40q", state.EffectiveMode(""))
 	}
-	if err = k.registry.Adopt(ctx); err != nil && j.Force {
+	if err = s.registry.Adopt(ctx); err != nil && j.Force {
 		warn(e, "schemas_foreign", "Run `blumfeld schema adopt`.", "%v", err)
 		return nil
 	}
 	return err
 }
 
-func (k *syncer) afterSeal(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
+func (s *syncer) afterSeal(ctx context.Context, j *manager.Job, e *mirror.Extras) error {
 	if copies(j) && !slices.Contains(j.Topics, topic) {
 		warn(e, "schemas_mirrored", "`blumfeld mirror promote "+j.Spec.Name+" "+topic+"` ends that.", "the registry still follows the source's, and takes no new schemas")
 	}
-	return k.forget(ctx, j)
+	return s.forget(ctx, j)
 }

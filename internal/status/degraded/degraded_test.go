@@ -89,9 +89,9 @@ func TestRelapsesProlongTheMark(t *testing.T) {
 func TestTwelveSecondsOfSigns(t *testing.T) {
 	silent, dead, same, ahead := Probe{}, Probe{Refused: true}, Probe{Answered: true}, Probe{Answered: true, Revision: 9, Replaced: true}
 	for name, test := range map[string]struct {
-		signs      Signs
-		want       Kind
-		dismissals []DisconnectScope
+		signs       Signs
+		want        Kind
+		disconnects []DisconnectScope
 	}{
 		"a single node hangs":      {Signs{DiskHangs: true, Confirmed: true}, DiskHangs, nil},
 		"it hangs and is replaced": {Signs{DiskHangs: true, Heard: true, Probes: []Probe{same, ahead}}, DiskHangs, []DisconnectScope{Everybody}},
@@ -102,15 +102,15 @@ func TestTwelveSecondsOfSigns(t *testing.T) {
 	} {
 		var self Self
 		var c Conduct
-		var dismissals []DisconnectScope
+		var disconnects []DisconnectScope
 		test.signs.Passed = time.Second
 		for range 12 {
 			if c = self.Look(test.signs); c.Dismiss != Nobody {
-				dismissals = append(dismissals, c.Dismiss)
+				disconnects = append(disconnects, c.Dismiss)
 			}
 		}
-		if c.Sick != test.want || !slices.Equal(dismissals, test.dismissals) {
-			t.Errorf("%s: %q with the dismissals %v, want %q and %v", name, c.Sick, dismissals, test.want, test.dismissals)
+		if c.Sick != test.want || !slices.Equal(disconnects, test.disconnects) {
+			t.Errorf("%s: %q with the disconnects %v, want %q and %v", name, c.Sick, disconnects, test.want, test.disconnects)
 		}
 	}
 }

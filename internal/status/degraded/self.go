@@ -39,7 +39,7 @@ type Signs struct {
 // DisconnectScope says whose connections a broker closes. These clients then ask for the leaders again.
 type DisconnectScope uint8
 
-// The dismissals.
+// The scopes.
 const (
 	Nobody      DisconnectScope = iota
 	RecordUsers                 // producers and consumers

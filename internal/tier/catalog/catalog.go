@@ -5,7 +5,7 @@
 //
 // Package tier has those of the partitions.
 //
-//	CLUSTER/deleted/ID                 the mark of a deleted topic; it stays, because an upload can arrive at any later time
+//	CLUSTER/deleted/ID                 the tombstone of a deleted topic; it stays, because an upload can arrive at any later time
 //	CLUSTER/state/claims/GENERATION    which metadata writes the snapshots
 //	CLUSTER/state/idle/NODE            see [Idle]
 //	CLUSTER/state/parts/PART/STAMP.gz  a [Snapshot]

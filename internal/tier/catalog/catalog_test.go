@@ -142,7 +142,7 @@ func TestRefusedTopicStopsNoOther(t *testing.T) {
 	}
 }
 
-func TestMarkedTopicIsDeletedFromFullStore(t *testing.T) {
+func TestTopicWithTombstoneIsDeletedFromFullStore(t *testing.T) {
 	f := newFixture(t)
 	f.create()
 	f.upload(tier.Stamp{Sequence: 1})

@@ -18,27 +18,27 @@ type topicTombstone struct {
 	Generation int64 `json:"generation"`
 }
 
-func (c Cluster) markKey(id string) string { return c.ID + "/deleted/" + id }
+func (c Cluster) tombstoneKey(id string) string { return c.ID + "/deleted/" + id }
 
-// list returns the sorted names of the topics' folders, and those of the marks.
-func (c Cluster) list(ctx context.Context) (folders, marks []string, err error) {
+// list returns the sorted names of the topics' folders, and those of the tombstones.
+func (c Cluster) list(ctx context.Context) (folders, tombstones []string, err error) {
 	if folders, err = c.Bucket.Folders(ctx, c.ID+"/topics/"); err != nil {
 		return nil, nil, err
 	}
-	err = c.Bucket.List(ctx, c.markKey(""), func(o bucket.Object) error {
-		marks = append(marks, strings.TrimPrefix(o.Key, c.markKey("")))
+	err = c.Bucket.List(ctx, c.tombstoneKey(""), func(o bucket.Object) error {
+		tombstones = append(tombstones, strings.TrimPrefix(o.Key, c.tombstoneKey("")))
 		return nil
 	})
 	slices.Sort(folders)
-	slices.Sort(marks)
-	return folders, marks, err
+	slices.Sort(tombstones)
+	return folders, tombstones, err
 }
 
 // Janitor deletes the objects of deleted topics. Several can work at once, and each step can be repeated.
 //
 //  1. The transaction that deletes a topic records this, with the generation.
-//  2. The record becomes a mark in the bucket.
-//  3. The janitor checks that no other cluster has taken over. One that does so later finds the mark.
+//  2. The record becomes a tombstone in the bucket.
+//  3. The janitor checks that no other cluster has taken over. One that does so later finds the tombstone.
 //  4. The objects go, the manifests first.
 type Janitor struct {
 	Cluster
@@ -64,18 +64,18 @@ func (j Janitor) Bury(ctx context.Context) error {
 		return err
 	}
 	o := j.owner(image)
-	var marked, done []metadata.TierDeletion
+	var tombstoned, done []metadata.TierDeletion
 	var failed error
 	for _, d := range deletions {
 		if _, back := topicOf(image, d.Edition); back || o.ReadOnly || d.Generation != o.Generation {
 			done = append(done, d)
-		} else if err := j.topicTombstone(ctx, o, d.String()); err == nil {
-			marked = append(marked, d)
+		} else if err := j.writeTombstone(ctx, o, d.String()); err == nil {
+			tombstoned = append(tombstoned, d)
 		} else if failed = cmp.Or(failed, err); concernsAll(ctx, err) {
 			return err
 		}
 	}
-	for _, d := range marked {
+	for _, d := range tombstoned {
 		if err := j.purge(ctx, o, d.String()); err == nil {
 			done = append(done, d)
 		} else if failed = cmp.Or(failed, err); concernsAll(ctx, err) {
@@ -90,24 +90,24 @@ func concernsAll(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || errors.Is(err, tier.ErrReadOnly)
 }
 
-// topicTombstone writes nothing if the mark exists, so that a store which has become full can still be emptied.
-func (j Janitor) topicTombstone(ctx context.Context, o tier.Owner, id string) error {
+// writeTombstone writes nothing if the tombstone exists, so that a store which has become full can still be emptied.
+func (j Janitor) writeTombstone(ctx context.Context, o tier.Owner, id string) error {
 	if err := o.Check(ctx, j.Bucket, j.ID); err != nil {
 		return err
 	}
-	if old := new(topicTombstone); tier.ReadJSON(ctx, j.Bucket, j.markKey(id), old) == nil && old.Generation == o.Generation {
+	if old := new(topicTombstone); tier.ReadJSON(ctx, j.Bucket, j.tombstoneKey(id), old) == nil && old.Generation == o.Generation {
 		return nil
 	}
-	return tier.WriteJSON(ctx, j.Bucket, j.markKey(id), topicTombstone{o.Generation})
+	return tier.WriteJSON(ctx, j.Bucket, j.tombstoneKey(id), topicTombstone{o.Generation})
 }
 
-// Sweep deletes what has arrived for marked topics. It returns the folders with objects that no tiered topic has, and keeps them. A folder that
-// fails stops no other.
+// Sweep deletes what has arrived for topics with a tombstone. It returns the folders with objects that no tiered topic has, and keeps them.
+// A folder that fails stops no other.
 func (j Janitor) Sweep(ctx context.Context) (unknown []string, err error) {
 	if err := j.owner(j.Controller.Image()).Check(ctx, j.Bucket, j.ID); err != nil {
 		return nil, err
 	}
-	folders, marks, err := j.list(ctx)
+	folders, tombstones, err := j.list(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -125,16 +125,16 @@ func (j Janitor) Sweep(ctx context.Context) (unknown []string, err error) {
 		return ok && image.Tiered(t)
 	}
 	var failed error
-	for _, name := range marks {
+	for _, name := range tombstones {
 		if tiered(name) { // older metadata has brought it back, and a recovery must not lose its new records
-			failed = cmp.Or(failed, j.Bucket.Delete(ctx, j.markKey(name)))
+			failed = cmp.Or(failed, j.Bucket.Delete(ctx, j.tombstoneKey(name)))
 		}
 	}
 	for _, name := range folders {
 		if slices.ContainsFunc(deletions, func(d metadata.TierDeletion) bool { return d.String() == name }) {
 			continue
 		}
-		kept, err := j.sweepFolder(ctx, image, name, tiered(name), marks)
+		kept, err := j.sweepFolder(ctx, image, name, tiered(name), tombstones)
 		if concernsAll(ctx, err) {
 			return nil, cmp.Or(err, ctx.Err())
 		}
@@ -145,13 +145,13 @@ func (j Janitor) Sweep(ctx context.Context) (unknown []string, err error) {
 	return unknown, failed
 }
 
-func (j Janitor) sweepFolder(ctx context.Context, image *metadata.Image, name string, tiered bool, marks []string) (unknown bool, _ error) {
-	if !tiered && has(marks, name) {
+func (j Janitor) sweepFolder(ctx context.Context, image *metadata.Image, name string, tiered bool, tombstones []string) (unknown bool, _ error) {
+	if !tiered && has(tombstones, name) {
 		if err := j.purge(ctx, j.owner(image), name); err != nil && !broken(err) {
 			return false, err
 		}
 	}
-	if strays, err := j.findStrays(ctx, image, name, marks); err != nil || strays || tiered {
+	if strays, err := j.findStrays(ctx, image, name, tombstones); err != nil || strays || tiered {
 		return false, err
 	}
 	return j.any(ctx, tier.TopicFolder(j.ID, name), func(string) bool { return true })
@@ -173,17 +173,17 @@ func (j Janitor) any(ctx context.Context, folder string, such func(key string) b
 	return false, err
 }
 
-// purge deletes the objects that brokers have written for a marked topic.
+// purge deletes the objects that brokers have written for a topic with a tombstone.
 func (j Janitor) purge(ctx context.Context, o tier.Owner, id string) error {
-	var m topicTombstone
-	if err := tier.ReadJSON(ctx, j.Bucket, j.markKey(id), &m); err != nil {
+	var tombstone topicTombstone
+	if err := tier.ReadJSON(ctx, j.Bucket, j.tombstoneKey(id), &tombstone); err != nil {
 		return err
 	}
 	folder := tier.TopicFolder(j.ID, id)
-	if m.Generation != o.Generation { // else a later owner shows in the check before each deletion
+	if tombstone.Generation != o.Generation { // else a later owner shows in the check before each deletion
 		if void, err := j.any(ctx, folder, func(key string) bool {
 			s, ok := stampOf(folder, key)
-			return ok && s.Generation > m.Generation
+			return ok && s.Generation > tombstone.Generation
 		}); err != nil || void {
 			return err
 		}

@@ -28,10 +28,10 @@ func topicOf(image *metadata.Image, e metadata.Edition) (*metadata.Topic, bool) 
 }
 
 // findStrays reports the strays in the folder of an edition, and deletes those without records.
-func (j Janitor) findStrays(ctx context.Context, image *metadata.Image, name string, marks []string) (found bool, err error) {
+func (j Janitor) findStrays(ctx context.Context, image *metadata.Image, name string, tombstones []string) (found bool, err error) {
 	e, ok := metadata.ParseEdition(name)
 	t, exists := image.TopicByID(e.Topic)
-	if !ok || j.Found == nil || exists && slices.Max(t.Histories()) <= e.History || !exists && !deletedLater(e, marks) {
+	if !ok || j.Found == nil || exists && slices.Max(t.Histories()) <= e.History || !exists && !deletedLater(e, tombstones) {
 		return false, nil
 	}
 	partitions, err := j.Bucket.Folders(ctx, tier.TopicFolder(j.ID, name))
@@ -63,11 +63,11 @@ func (j Janitor) findStrays(ctx context.Context, image *metadata.Image, name str
 	return found, err
 }
 
-// deletedLater reports whether the sorted marks have a later edition of the topic.
-func deletedLater(e metadata.Edition, marks []string) bool {
+// deletedLater reports whether the sorted tombstones have a later edition of the topic.
+func deletedLater(e metadata.Edition, tombstones []string) bool {
 	id := metadata.FormatID(e.Topic)
-	for i, _ := slices.BinarySearch(marks, id); i < len(marks) && strings.HasPrefix(marks[i], id); i++ {
-		if marked, ok := metadata.ParseEdition(marks[i]); ok && marked.History > e.History {
+	for i, _ := slices.BinarySearch(tombstones, id); i < len(tombstones) && strings.HasPrefix(tombstones[i], id); i++ {
+		if deleted, ok := metadata.ParseEdition(tombstones[i]); ok && deleted.History > e.History {
 			return true
 		}
 	}

@@ -42,21 +42,21 @@ func (c Cluster) Topics(ctx context.Context) ([]Topic, error) {
 // A recovery is downtime, so it reads many partitions at a time, and the pages of each. Each partition keeps the names of its objects in memory.
 const partitionsAtOnce, pagesAtOnce = 64, 16
 
-// TopicsSince returns the topics that have objects or a mark, sorted by their ids. `known` returns the pointers of older metadata, and is
+// TopicsSince returns the topics that have objects or a tombstone, sorted by their ids. `known` returns the pointers of older metadata, and is
 // called by several goroutines.
 func (c Cluster) TopicsSince(ctx context.Context, known func(metadata.Edition, int32) tier.Pointer) (topics []Topic, err error) {
 	idle, err := c.idle(ctx)
 	if err != nil {
 		return nil, err
 	}
-	folders, marks, err := c.list(ctx)
+	folders, tombstones, err := c.list(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var editions []*edition
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(folders, marks)))) {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(folders, tombstones)))) {
 		if e, ok := metadata.ParseEdition(name); ok {
-			t := Topic{ID: e.Topic, History: e.History, Deleted: has(marks, name), Partitions: make(map[int32]Partition)}
+			t := Topic{ID: e.Topic, History: e.History, Deleted: has(tombstones, name), Partitions: make(map[int32]Partition)}
 			editions = append(editions, &edition{Edition: e, topic: t, hasFolder: has(folders, name)})
 		}
 	}
@@ -103,10 +103,10 @@ func has(sorted []string, name string) bool {
 // edition is a Topic that is being read.
 type edition struct {
 	metadata.Edition
-	topic          Topic
-	hasFolder      bool
-	topicTombstone topicTombstone
-	partitions     []*partitionFolder
+	topic      Topic
+	hasFolder  bool
+	tombstone  topicTombstone
+	partitions []*partitionFolder
 }
 
 type partitionFolder struct {
@@ -116,14 +116,14 @@ type partitionFolder struct {
 	found   *Partition // nil if it has only garbage
 }
 
-// listEdition reads the mark of an edition, and the numbers of its partitions.
+// listEdition reads the tombstone of an edition, and the numbers of its partitions.
 func (c Cluster) listEdition(ctx context.Context, e *edition) error {
 	if !e.hasFolder {
 		return nil
 	}
 	id := e.String()
 	if e.topic.Deleted {
-		if err := tier.ReadJSON(ctx, c.Bucket, c.markKey(id), &e.topicTombstone); broken(err) {
+		if err := tier.ReadJSON(ctx, c.Bucket, c.tombstoneKey(id), &e.tombstone); broken(err) {
 			e.topic.Deleted, e.topic.Damaged = false, []error{err}
 		} else if err != nil {
 			return err
@@ -151,7 +151,7 @@ func (e *edition) result(idle map[tier.Folder]Idle) Topic {
 		if len(p.damaged) > 0 {
 			p.Complete = 0
 		}
-		t.Deleted = t.Deleted && p.Pointer.Stamp.Generation <= e.topicTombstone.Generation
+		t.Deleted = t.Deleted && p.Pointer.Stamp.Generation <= e.tombstone.Generation
 		t.Name, t.Damaged, t.Partitions[f.number] = cmp.Or(t.Name, p.topic), append(t.Damaged, p.damaged...), *p
 	}
 	if t.Deleted && e.hasFolder { // what is left can be incomplete

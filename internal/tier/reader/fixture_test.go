@@ -24,12 +24,12 @@ import (
 // site is a leader with one partition. It needs fake time.
 type site struct {
 	*Reader
-	t      *testing.T
-	p      *replica.Partition
-	set    *replica.Set
-	c      *controller.Controller
-	keeper *uploader.Uploader
-	bucket *buckettest.Mem // its hooks apply only to the reader
+	t        *testing.T
+	p        *replica.Partition
+	set      *replica.Set
+	c        *controller.Controller
+	uploader *uploader.Uploader
+	bucket   *buckettest.Mem // its hooks apply only to the reader
 }
 
 func newSite(t *testing.T, objectBytes, pageEntries int, o Options) *site {
@@ -62,7 +62,7 @@ func newSite(t *testing.T, objectBytes, pageEntries int, o Options) *site {
 	s.p, err = s.set.Get("t", 0)
 	s.must(err)
 	none := uploader.Limits{Ms: -1, Bytes: -1}
-	s.keeper = uploader.New(uploader.Options{
+	s.uploader = uploader.New(uploader.Options{
 		NodeID: 1, BrokerEpoch: func() int64 { return 1 }, Set: s.set, Controller: s.c, Bucket: s.bucket.View(),
 		Interval: time.Second, PageEntries: pageEntries, ObjectBytes: objectBytes, Now: time.Now, Logger: logger,
 		Policy: func(*metadata.Image, *metadata.Topic) uploader.Policy {
@@ -93,9 +93,9 @@ func (s *site) upload(local int64) {
 	s.t.Helper()
 	var err error
 	for more := true; more; s.must(err) {
-		more, err = s.keeper.Copy(s.t.Context(), s.p)
+		more, err = s.uploader.Copy(s.t.Context(), s.p)
 	}
-	s.must(s.keeper.Sweep(s.t.Context(), s.p))
+	s.must(s.uploader.Sweep(s.t.Context(), s.p))
 	_, err = s.p.DeleteRecordsBefore(local)
 	s.must(err)
 }

@@ -191,7 +191,7 @@ func TestFailureEndsWithItsCause(t *testing.T) {
 		if s.consume(0, 1, 0) == nil || s.consume(1, 3, 0) != nil || len(s.Status()) != 1 {
 			t.Fatalf("the read of other objects hides a lost one: %v", s.Status())
 		}
-		s.must(s.keeper.DeleteRecords(t.Context(), s.p, s.p.State().LeaderEpoch, s.Status()[0].End))
+		s.must(s.uploader.DeleteRecords(t.Context(), s.p, s.p.State().LeaderEpoch, s.Status()[0].End))
 		found, _, _ := s.p.OffsetForTimestamp(t.Context(), 0)
 		if err := s.consume(0, 1, 0); !errors.Is(err, kerr.OffsetOutOfRange) || len(s.Status()) > 0 || found.Offset != 1 {
 			t.Errorf("after the deletion: %v, %v, first offset %d", err, s.Status(), found.Offset)
@@ -239,7 +239,7 @@ func TestEarlierManifest(t *testing.T) {
 		if s.upload(31); requests(0) != 0 {
 			t.Error("an upload makes readers wait for its manifest")
 		}
-		s.must(s.keeper.DeleteRecords(t.Context(), s.p, s.p.State().LeaderEpoch, 12))
+		s.must(s.uploader.DeleteRecords(t.Context(), s.p, s.p.State().LeaderEpoch, 12))
 		s.upload(31) // it opens a page, and deletes it
 		if requests(12); s.Failures.Load() != 1 || len(s.Status()) > 0 {
 			t.Errorf("%d failures: %v", s.Failures.Load(), s.Status())

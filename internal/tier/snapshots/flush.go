@@ -20,38 +20,38 @@ const quorumPatience = time.Second
 //
 // When all nodes stop, the last ones have no controllers. Offsets and share states need none. The metadata and the schemas cannot change
 // without them, so each broker that still has controllers saves these two, whoever has the job.
-func (s *Manager) Flush(ctx context.Context) error {
-	s.Stop()
-	if err := s.flush(bucket.WithJob(ctx, bucket.Snapshots)); !errors.Is(err, tier.ErrReadOnly) {
+func (m *Manager) Flush(ctx context.Context) error {
+	m.Stop()
+	if err := m.flush(bucket.WithJob(ctx, bucket.Snapshots)); !errors.Is(err, tier.ErrReadOnly) {
 		return err
 	}
 	return nil
 }
 
-func (s *Manager) flush(ctx context.Context) error {
-	image := s.o.Controller.Image()
+func (m *Manager) flush(ctx context.Context) error {
+	image := m.o.Controller.Image()
 	if image.Format() < metadata.Format5 {
 		return nil
 	}
-	if ok, err := s.claim(ctx, image); !ok {
+	if ok, err := m.claim(ctx, image); !ok {
 		return err
 	}
 	var shared errgroup.Group
-	if !s.flushed && len(image.AwaitedBrokers()) == 0 {
-		state, schemas := s.metadataPart(image), s.part(partName(metadata.SchemasTopic, 0), nil)
-		if !s.presides(image) {
+	if !m.flushed && len(image.AwaitedBrokers()) == 0 {
+		state, schemas := m.metadataPart(image), m.part(partName(metadata.SchemasTopic, 0), nil)
+		if !m.presides(image) {
 			state.source = nil
 		}
-		shared.Go(func() error { return s.flushShared(ctx, state, schemas) })
+		shared.Go(func() error { return m.flushShared(ctx, state, schemas) })
 	}
-	return errors.Join(s.flushGroups(ctx), shared.Wait())
+	return errors.Join(m.flushGroups(ctx), shared.Wait())
 }
 
 // flushGroups begins again if the metadata has changed meanwhile, because a new leader epoch ends a snapshot.
-func (s *Manager) flushGroups(ctx context.Context) error {
+func (m *Manager) flushGroups(ctx context.Context) error {
 	for {
-		image := s.o.Controller.Image()
-		if err := s.o.Set.Await(ctx, image.Revision()); err != nil {
+		image := m.o.Controller.Image()
+		if err := m.o.Set.Await(ctx, image.Revision()); err != nil {
 			return err
 		}
 		var saves errgroup.Group
@@ -59,12 +59,12 @@ func (s *Manager) flushGroups(ctx context.Context) error {
 		changed := false
 		topics := []string{metadata.ConsumerOffsetsTopic, metadata.ShareGroupStateTopic}
 		for _, name := range topics {
-			s.savePartitions(ctx, &saves, image, name, false)
+			m.savePartitions(ctx, &saves, image, name, false)
 		}
 		err := saves.Wait()
 		for _, name := range topics {
 			before, _ := image.Topic(name)
-			now, _ := s.o.Controller.Image().Topic(name)
+			now, _ := m.o.Controller.Image().Topic(name)
 			changed = changed || now != before
 		}
 		if err != nil || !changed {
@@ -73,25 +73,25 @@ func (s *Manager) flushGroups(ctx context.Context) error {
 	}
 }
 
-func (s *Manager) flushShared(ctx context.Context, state, schemas *part) error {
+func (m *Manager) flushShared(ctx context.Context, state, schemas *part) error {
 	asking, cancel := context.WithTimeout(ctx, quorumPatience)
 	defer cancel()
-	image, err := s.o.Controller.Sync(asking)
+	image, err := m.o.Controller.Sync(asking)
 	if err != nil {
-		s.flushed = true
-		s.o.Logger.Info("the controllers do not answer, so this broker uploads no last snapshot of the metadata and the schemas")
+		m.flushed = true
+		m.o.Logger.Info("the controllers do not answer, so this broker uploads no last snapshot of the metadata and the schemas")
 		return nil
 	}
 	var saves errgroup.Group
 	saves.Go(func() error {
-		return s.saveMetadata(ctx, state, func(newest *metadata.Image) bool { return len(newest.AwaitedBrokers()) == 0 })
+		return m.saveMetadata(ctx, state, func(newest *metadata.Image) bool { return len(newest.AwaitedBrokers()) == 0 })
 	})
-	saves.Go(func() error { return s.saveIdle(ctx) })
+	saves.Go(func() error { return m.saveIdle(ctx) })
 	if t, ok := image.Topic(metadata.SchemasTopic); ok && t.Partitions[0].Leader != metadata.NoLeader {
 		saves.Go(func() error {
-			return s.save(ctx, schemas, t.ID, true, func(*metadata.Image) (_ catalog.Snapshot, err error) {
+			return m.save(ctx, schemas, t.ID, true, func(*metadata.Image) (_ catalog.Snapshot, err error) {
 				snapshot := snapshotOf(t, 0)
-				if _, snapshot.Body, err = s.o.Schemas(ctx); err == nil && len(snapshot.Body) == 0 { // the leader may have lost its records
+				if _, snapshot.Body, err = m.o.Schemas(ctx); err == nil && len(snapshot.Body) == 0 { // the leader may have lost its records
 					err = errSkip
 				}
 				return snapshot, err
@@ -99,6 +99,6 @@ func (s *Manager) flushShared(ctx context.Context, state, schemas *part) error {
 		})
 	}
 	err = saves.Wait()
-	s.flushed = err == nil
+	m.flushed = err == nil
 	return err
 }

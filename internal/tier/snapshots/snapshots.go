@@ -74,23 +74,23 @@ type job struct {
 	deposed  bool // its last round has found a later owner of the bucket
 }
 
-// New returns a steward, which begins with the first Apply.
+// New returns a Manager, which begins with the first Apply.
 func New(o Options) *Manager {
-	s := &Manager{o: o, cluster: catalog.Cluster{Bucket: o.Bucket, ID: o.Controller.Image().ClusterID()}, needless: make(map[string][]string)}
-	s.jobs = [...]job{
-		uploading: {failure: "cannot upload the snapshots from which the cluster could come back", share: bucket.Snapshots, round: s.upload},
-		pruning:   {failure: "cannot delete old snapshots", share: bucket.Deletions, round: s.prune},
-		cleaning:  {failure: "cannot delete the objects of deleted topics", share: bucket.Deletions, round: s.clean, first: config.Millis(config.RemoteLogManagerTaskIntervalMs.Of(o.Values()))},
+	m := &Manager{o: o, cluster: catalog.Cluster{Bucket: o.Bucket, ID: o.Controller.Image().ClusterID()}, needless: make(map[string][]string)}
+	m.jobs = [...]job{
+		uploading: {failure: "cannot upload the snapshots from which the cluster could come back", share: bucket.Snapshots, round: m.upload},
+		pruning:   {failure: "cannot delete old snapshots", share: bucket.Deletions, round: m.prune},
+		cleaning:  {failure: "cannot delete the objects of deleted topics", share: bucket.Deletions, round: m.clean, first: config.Millis(config.RemoteLogManagerTaskIntervalMs.Of(o.Values()))},
 	}
-	return s
+	return m
 }
 
 // Apply follows the images that the set has applied. s can be nil.
-func (s *Manager) Apply(image *metadata.Image) {
-	if s == nil || image.Format() < metadata.Format5 {
+func (m *Manager) Apply(image *metadata.Image) {
+	if m == nil || image.Format() < metadata.Format5 {
 		return
 	}
-	urgent := []int64{int64(image.ControllerID()), int64(len(image.AwaitedBrokers())), image.TierOwner().Generation, int64(s.period())}
+	urgent := []int64{int64(image.ControllerID()), int64(len(image.AwaitedBrokers())), image.TierOwner().Generation, int64(m.period())}
 	for t := range image.Topics() {
 		if image.Tiered(t) || slices.Contains(ownTopics(), t.Name) {
 			urgent = append(append(urgent, t.ModRevision, t.ConfigRevision), t.Histories()...)
@@ -99,17 +99,17 @@ func (s *Manager) Apply(image *metadata.Image) {
 			urgent = append(urgent, t.Partitions[0].Copy.PromotedAt)
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if slices.Equal(urgent, s.urgent) || s.stopped {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if slices.Equal(urgent, m.urgent) || m.stopped {
 		return
 	}
-	s.urgent = urgent
-	for i := range s.jobs {
-		j := &s.jobs[i]
+	m.urgent = urgent
+	for i := range m.jobs {
+		j := &m.jobs[i]
 		if j.stop == nil {
 			j.changed = make(chan struct{}, 1)
-			j.stop = background.Go(func(ctx context.Context) { s.run(bucket.WithJob(ctx, j.share), j) })
+			j.stop = background.Go(func(ctx context.Context) { m.run(bucket.WithJob(ctx, j.share), j) })
 		}
 		j.wake()
 	}
@@ -123,12 +123,12 @@ func (j *job) wake() {
 }
 
 // Stop ends all jobs for good, and waits for them.
-func (s *Manager) Stop() {
-	s.mu.Lock()
-	s.stopped = true
-	s.mu.Unlock()
-	for i := range s.jobs {
-		if stop := s.jobs[i].stop; stop != nil {
+func (m *Manager) Stop() {
+	m.mu.Lock()
+	m.stopped = true
+	m.mu.Unlock()
+	for i := range m.jobs {
+		if stop := m.jobs[i].stop; stop != nil {
 			stop()
 		}
 	}
@@ -144,40 +144,40 @@ type Status struct {
 }
 
 // Status sends no request. s can be nil.
-func (s *Manager) Status() Status {
-	if s == nil {
+func (m *Manager) Status() Status {
+	if m == nil {
 		return Status{}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	status := Status{Unknown: s.unknown}
-	for i := range s.jobs {
-		j := &s.jobs[i]
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	status := Status{Unknown: m.unknown}
+	for i := range m.jobs {
+		j := &m.jobs[i]
 		if j.err != nil && status.Err == nil {
-			status.Err, status.Failing, status.Deleting = j.err, s.o.Now().Sub(j.failedAt), i != uploading
+			status.Err, status.Failing, status.Deleting = j.err, m.o.Now().Sub(j.failedAt), i != uploading
 		}
 		status.TakenOver = status.TakenOver || j.deposed
 	}
 	return status
 }
 
-func (s *Manager) period() time.Duration { return config.Millis(config.TierUploadMs.Of(s.o.Values())) }
+func (m *Manager) period() time.Duration { return config.Millis(config.TierUploadMs.Of(m.o.Values())) }
 
-func (s *Manager) run(ctx context.Context, j *job) {
+func (m *Manager) run(ctx context.Context, j *job) {
 	const shortest, longestRetry = time.Second, 30 * time.Second
-	pause := s.period()
+	pause := m.period()
 	for next := time.After(pause); ; {
 		select {
 		case <-j.changed:
-			pause = cmp.Or(j.first, s.period())
+			pause = cmp.Or(j.first, m.period())
 		case <-next:
-			pause = min(2*pause, max(j.first, s.period()))
+			pause = min(2*pause, max(j.first, m.period()))
 		case <-ctx.Done():
 			return
 		}
 		next = time.After(pause)
-		if err := j.round(ctx, s.o.Controller.Image()); ctx.Err() == nil {
-			if failing, again := s.note(j, err); again {
+		if err := j.round(ctx, m.o.Controller.Image()); ctx.Err() == nil {
+			if failing, again := m.note(j, err); again {
 				next = time.After(min(failing, longestRetry, pause))
 			}
 		}
@@ -189,86 +189,86 @@ func (s *Manager) run(ctx context.Context, j *job) {
 var errSkip = errors.New("the snapshot is skipped")
 
 // note stores the result of a round.
-func (s *Manager) note(j *job, err error) (failing time.Duration, again bool) {
+func (m *Manager) note(j *job, err error) (failing time.Duration, again bool) {
 	deposed := errors.Is(err, tier.ErrTakenOver)
 	if errors.Is(err, tier.ErrReadOnly) {
 		err = nil
 	}
-	if err != nil && s.o.MayLog() {
-		s.o.Logger.Error("tiered storage fails; the broker "+j.failure, "err", err)
+	if err != nil && m.o.MayLog() {
+		m.o.Logger.Error("tiered storage fails; the broker "+j.failure, "err", err)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	if err != nil && j.err == nil {
-		j.failedAt = s.o.Now()
+		j.failedAt = m.o.Now()
 	}
 	j.err, j.deposed = err, deposed
-	return s.o.Now().Sub(j.failedAt), err != nil
+	return m.o.Now().Sub(j.failedAt), err != nil
 }
 
 // presides reports whether this broker works for the whole cluster. Rebuilt metadata first waits for the topics of all brokers.
-func (s *Manager) presides(image *metadata.Image) bool {
-	return image.ControllerID() == s.o.NodeID && len(image.AwaitedBrokers()) == 0
+func (m *Manager) presides(image *metadata.Image) bool {
+	return image.ControllerID() == m.o.NodeID && len(image.AwaitedBrokers()) == 0
 }
 
-func (s *Manager) clean(ctx context.Context, image *metadata.Image) (err error) {
+func (m *Manager) clean(ctx context.Context, image *metadata.Image) (err error) {
 	var unknown []string
 	var strays []catalog.Stray
-	if s.presides(image) {
-		j := s.janitor()
+	if m.presides(image) {
+		j := m.janitor()
 		j.Found = func(found catalog.Stray) { strays = append(strays, found) }
 		unburied := j.Bury(ctx)
 		unknown, err = j.Sweep(ctx)
 		err = cmp.Or(unburied, err)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(unknown) > 0 && !slices.Equal(unknown, s.unknown) {
-		s.o.Logger.Warn("the bucket has objects of no tiered topic, and they are kept", "folders", len(unknown), "first", unknown[:min(len(unknown), 10)])
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(unknown) > 0 && !slices.Equal(unknown, m.unknown) {
+		m.o.Logger.Warn("the bucket has objects of no tiered topic, and they are kept", "folders", len(unknown), "first", unknown[:min(len(unknown), 10)])
 	}
-	s.unknown, s.strays = unknown, strays
+	m.unknown, m.strays = unknown, strays
 	return err
 }
 
 // prune deletes the snapshots that newer ones have made needless.
-func (s *Manager) prune(ctx context.Context, _ *metadata.Image) error {
-	s.mu.Lock()
-	needless := maps.Clone(s.needless)
-	s.mu.Unlock()
+func (m *Manager) prune(ctx context.Context, _ *metadata.Image) error {
+	m.mu.Lock()
+	needless := maps.Clone(m.needless)
+	m.mu.Unlock()
 	var failed error
 	for part, keys := range needless {
-		err := s.o.Bucket.Delete(ctx, keys...)
+		err := m.o.Bucket.Delete(ctx, keys...)
 		failed = cmp.Or(failed, err)
-		s.mu.Lock()
-		if err == nil && slices.Equal(s.needless[part], keys) {
-			delete(s.needless, part)
+		m.mu.Lock()
+		if err == nil && slices.Equal(m.needless[part], keys) {
+			delete(m.needless, part)
 		}
-		s.mu.Unlock()
+		m.mu.Unlock()
 	}
 	return failed
 }
 
-func (s *Manager) janitor() catalog.Janitor {
-	return catalog.Janitor{Cluster: s.cluster, Controller: s.o.Controller, ReadOnly: config.TierReadOnly.Of(s.o.Values())}
+func (m *Manager) janitor() catalog.Janitor {
+	return catalog.Janitor{Cluster: m.cluster, Controller: m.o.Controller, ReadOnly: config.TierReadOnly.Of(m.o.Values())}
 }
 
 // Strays returns those in the bucket, if this broker looks for them. It sends no request. s can be nil.
-func (s *Manager) Strays() []catalog.Stray {
-	if s == nil {
+func (m *Manager) Strays() []catalog.Stray {
+	if m == nil {
 		return nil
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.strays
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.strays
 }
 
 // DeleteStray deletes one of Strays.
-func (s *Manager) DeleteStray(ctx context.Context, stray catalog.Stray) error {
-	if err := s.janitor().DeleteStray(ctx, stray); err != nil {
+func (m *Manager) DeleteStray(ctx context.Context, stray catalog.Stray) error {
+	if err := m.janitor().DeleteStray(ctx, stray); err != nil {
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.strays = slices.DeleteFunc(slices.Clone(s.strays), func(other catalog.Stray) bool { return other.Folder == stray.Folder })
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.strays = slices.DeleteFunc(slices.Clone(m.strays), func(other catalog.Stray) bool { return other.Folder == stray.Folder })
 	return nil
 }

@@ -43,53 +43,53 @@ type part struct {
 }
 
 // part forgets what it knows of a part in each new term.
-func (s *Manager) part(name string, term any) *part {
-	if p := s.parts[name]; p == nil || p.term != term {
-		s.parts[name] = &part{Part: catalog.Part{Name: name}, term: term}
+func (m *Manager) part(name string, term any) *part {
+	if p := m.parts[name]; p == nil || p.term != term {
+		m.parts[name] = &part{Part: catalog.Part{Name: name}, term: term}
 	}
-	return s.parts[name]
+	return m.parts[name]
 }
 
 // upload saves the parts that have changed. One that fails stops no other.
-func (s *Manager) upload(ctx context.Context, image *metadata.Image) error {
-	if ok, err := s.claim(ctx, image); !ok {
+func (m *Manager) upload(ctx context.Context, image *metadata.Image) error {
+	if ok, err := m.claim(ctx, image); !ok {
 		return err
 	}
 	var saves errgroup.Group
 	saves.SetLimit(partsAtOnce)
-	if s.presides(image) {
-		p := s.metadataPart(image)
-		saves.Go(func() error { return s.saveMetadata(ctx, p, s.presides) })
+	if m.presides(image) {
+		p := m.metadataPart(image)
+		saves.Go(func() error { return m.saveMetadata(ctx, p, m.presides) })
 	} else {
-		delete(s.parts, catalog.MetadataPart)
+		delete(m.parts, catalog.MetadataPart)
 	}
 	for _, name := range ownTopics() {
-		s.savePartitions(ctx, &saves, image, name, true)
+		m.savePartitions(ctx, &saves, image, name, true)
 	}
-	saves.Go(func() error { return s.saveIdle(ctx) })
+	saves.Go(func() error { return m.saveIdle(ctx) })
 	return saves.Wait()
 }
 
 // claim reports whether this cluster writes snapshots.
-func (s *Manager) claim(ctx context.Context, image *metadata.Image) (ok bool, err error) {
-	if s.lineage == "" {
-		if s.lineage, err = lineage(ctx, s.o.Store); err != nil {
+func (m *Manager) claim(ctx context.Context, image *metadata.Image) (ok bool, err error) {
+	if m.lineage == "" {
+		if m.lineage, err = lineage(ctx, m.o.Store); err != nil {
 			return false, err
 		}
 	}
 	// A new machine that is started before `recover` must not leave a second cluster in the bucket.
 	owner := image.TierOwner()
-	if owner.ReadOnly || config.TierReadOnly.Of(s.o.Values()) || image.TopicCount() == 0 && s.parts == nil {
+	if owner.ReadOnly || config.TierReadOnly.Of(m.o.Values()) || image.TopicCount() == 0 && m.parts == nil {
 		return false, nil
 	}
-	if s.parts == nil || owner != s.owner {
-		if err := owner.Check(ctx, s.o.Bucket, s.cluster.ID); err != nil {
+	if m.parts == nil || owner != m.owner {
+		if err := owner.Check(ctx, m.o.Bucket, m.cluster.ID); err != nil {
 			return false, err
 		}
-		if err := s.cluster.Claim(ctx, owner.Generation, s.lineage); err != nil {
+		if err := m.cluster.Claim(ctx, owner.Generation, m.lineage); err != nil {
 			return false, err
 		}
-		s.owner, s.parts = owner, make(map[string]*part)
+		m.owner, m.parts = owner, make(map[string]*part)
 	}
 	return true, nil
 }
@@ -111,15 +111,15 @@ func lineage(ctx context.Context, s store.Store) (string, error) {
 }
 
 // save uploads a part unless `source` is as for its last snapshot. With `prove`, `take` gets the newest metadata.
-func (s *Manager) save(ctx context.Context, p *part, source any, prove bool, take func(*metadata.Image) (catalog.Snapshot, error)) error {
+func (m *Manager) save(ctx context.Context, p *part, source any, prove bool, take func(*metadata.Image) (catalog.Snapshot, error)) error {
 	if p.source == source {
 		return nil
 	}
 	p.source = nil
-	needless, err := s.cluster.Save(ctx, s.owner, &p.Part, func() (snapshot catalog.Snapshot, err error) {
-		now, image := s.o.Now(), s.o.Controller.Image()
+	needless, err := m.cluster.Save(ctx, m.owner, &p.Part, func() (snapshot catalog.Snapshot, err error) {
+		now, image := m.o.Now(), m.o.Controller.Image()
 		if prove {
-			if image, err = s.o.Controller.Sync(ctx); err != nil {
+			if image, err = m.o.Controller.Sync(ctx); err != nil {
 				return snapshot, err
 			}
 		}
@@ -133,39 +133,39 @@ func (s *Manager) save(ctx context.Context, p *part, source any, prove bool, tak
 		return err
 	}
 	if p.source = source; len(needless) > 0 {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.needless[p.Name] = needless
-		s.jobs[pruning].wake()
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.needless[p.Name] = needless
+		m.jobs[pruning].wake()
 	}
 	return nil
 }
 
 // metadataPart has a new term when a broker has stopped, because each one writes this part then.
-func (s *Manager) metadataPart(image *metadata.Image) *part {
+func (m *Manager) metadataPart(image *metadata.Image) *part {
 	var epochs []int64
 	for _, b := range image.Brokers() {
 		if !b.Fenced {
 			epochs = append(epochs, b.Epoch)
 		}
 	}
-	return s.part(catalog.MetadataPart, fmt.Sprint(epochs))
+	return m.part(catalog.MetadataPart, fmt.Sprint(epochs))
 }
 
-func (s *Manager) saveMetadata(ctx context.Context, p *part, hasJob func(*metadata.Image) bool) error {
+func (m *Manager) saveMetadata(ctx context.Context, p *part, hasJob func(*metadata.Image) bool) error {
 	var body bytes.Buffer
 	read := func() error {
 		body.Reset()
-		return metadata.WriteBackup(ctx, forBucket{s.o.Store}, &body)
+		return metadata.WriteBackup(ctx, forBucket{m.o.Store}, &body)
 	}
 	if err := read(); err != nil {
 		return err
 	}
-	err := s.save(ctx, p, sha256.Sum256(body.Bytes()), true, func(image *metadata.Image) (catalog.Snapshot, error) {
+	err := m.save(ctx, p, sha256.Sum256(body.Bytes()), true, func(image *metadata.Image) (catalog.Snapshot, error) {
 		if !hasJob(image) {
 			return catalog.Snapshot{}, errSkip
 		}
-		v, err := s.o.Values(), read()
+		v, err := m.o.Values(), read()
 		defaults := v.Topic(nil)
 		return catalog.Snapshot{Authorizer: v.Policy() != nil, RetentionMs: defaults.RetentionMs, RetentionBytes: defaults.RetentionBytes, Body: body.Bytes()}, err
 	})
@@ -203,13 +203,13 @@ func portable(key string) bool {
 }
 
 // led returns a partition if both the image and the replica say that this broker leads it, or that nobody has led it since.
-func (s *Manager) led(image *metadata.Image, id [16]byte, n int32) *replica.Partition {
+func (m *Manager) led(image *metadata.Image, id [16]byte, n int32) *replica.Partition {
 	t, ok := image.TopicByID(id)
 	if !ok {
 		return nil
 	}
-	p, err := s.o.Set.GetByID(id, t.Name, n)
-	if err != nil || t.Partitions[n].LastLeader() != s.o.NodeID || !p.LedLast(t.Partitions[n].LeaderEpoch) {
+	p, err := m.o.Set.GetByID(id, t.Name, n)
+	if err != nil || t.Partitions[n].LastLeader() != m.o.NodeID || !p.LedLast(t.Partitions[n].LeaderEpoch) {
 		return nil
 	}
 	return p
@@ -221,27 +221,27 @@ func snapshotOf(t *metadata.Topic, n int32) catalog.Snapshot {
 	return catalog.Snapshot{Topic: t.Name, TopicID: metadata.FormatID(t.ID), Partition: n, Partitions: len(t.Partitions)}
 }
 
-func (s *Manager) savePartitions(ctx context.Context, saves *errgroup.Group, image *metadata.Image, topic string, prove bool) {
+func (m *Manager) savePartitions(ctx context.Context, saves *errgroup.Group, image *metadata.Image, topic string, prove bool) {
 	t, ok := image.Topic(topic)
 	for n := int32(0); ok && int(n) < len(t.Partitions) && (topic != metadata.SchemasTopic || n == 0); n++ {
-		if p := s.led(image, t.ID, n); p != nil {
+		if p := m.led(image, t.ID, n); p != nil {
 			epoch := t.Partitions[n].LeaderEpoch
-			to := s.part(partName(topic, n), [...]any{t.ID, epoch})
-			saves.Go(func() error { return s.savePartition(ctx, to, t, p, epoch, prove) })
+			to := m.part(partName(topic, n), [...]any{t.ID, epoch})
+			saves.Go(func() error { return m.savePartition(ctx, to, t, p, epoch, prove) })
 		}
 	}
 }
 
-func (s *Manager) savePartition(ctx context.Context, to *part, t *metadata.Topic, p *replica.Partition, epoch int32, prove bool) error {
+func (m *Manager) savePartition(ctx context.Context, to *part, t *metadata.Topic, p *replica.Partition, epoch int32, prove bool) error {
 	// The end of the log, because the high watermark of a new leader can be below the last snapshot.
 	end := p.Log().Offsets().LogEnd
 	if end == 0 { // it may have lost its records
 		return nil
 	}
-	return s.save(ctx, to, end, prove, func(image *metadata.Image) (_ catalog.Snapshot, err error) {
+	return m.save(ctx, to, end, prove, func(image *metadata.Image) (_ catalog.Snapshot, err error) {
 		snapshot := snapshotOf(t, p.ID())
 		switch f := NewFold(t.Name); {
-		case s.led(image, t.ID, p.ID()) == nil:
+		case m.led(image, t.ID, p.ID()) == nil:
 			return snapshot, errSkip
 		case t.Name != metadata.SchemasTopic:
 			err = replica.ReadBatches(ctx, p.Log, end, f.Add)
@@ -249,7 +249,7 @@ func (s *Manager) savePartition(ctx context.Context, to *part, t *metadata.Topic
 		case p.Log().Offsets().LastStable < end || p.CheckLeader(epoch) != nil: // the registry shows only committed records, so the next round tries again
 			return snapshot, errSkip
 		default:
-			_, snapshot.Body, err = s.o.Schemas(ctx)
+			_, snapshot.Body, err = m.o.Schemas(ctx)
 		}
 		if !p.LedLast(epoch) {
 			return snapshot, errSkip
@@ -259,9 +259,9 @@ func (s *Manager) savePartition(ctx context.Context, to *part, t *metadata.Topic
 }
 
 // saveIdle notes which partitions have nothing to upload.
-func (s *Manager) saveIdle(ctx context.Context) error {
-	now := s.o.Now().UnixMilli()
-	image, err := s.o.Controller.Sync(ctx)
+func (m *Manager) saveIdle(ctx context.Context) error {
+	now := m.o.Now().UnixMilli()
+	image, err := m.o.Controller.Sync(ctx)
 	if err != nil {
 		return err
 	}
@@ -271,16 +271,16 @@ func (s *Manager) saveIdle(ctx context.Context) error {
 			continue
 		}
 		for n := range int32(len(t.Partitions)) {
-			f, at := tier.FolderOf(s.cluster.ID, image.Edition(t.ID, n).String(), n), image.Tier(t.ID, n)
-			if p := s.led(image, t.ID, n); p != nil && at.Live() && p.Log().Offsets().LogEnd <= at.Next() {
+			f, at := tier.FolderOf(m.cluster.ID, image.Edition(t.ID, n).String(), n), image.Tier(t.ID, n)
+			if p := m.led(image, t.ID, n); p != nil && at.Live() && p.Log().Offsets().LogEnd <= at.Next() {
 				idle[f] = catalog.Idle{End: at.End, Time: now}
-			} else if old := s.idle[f]; old.Time > at.Complete {
+			} else if old := m.idle[f]; old.Time > at.Complete {
 				idle[f] = old
 			}
 		}
 	}
-	if s.idle = idle; len(idle) == 0 {
+	if m.idle = idle; len(idle) == 0 {
 		return nil
 	}
-	return s.cluster.SaveIdle(ctx, s.owner, s.o.NodeID, idle)
+	return m.cluster.SaveIdle(ctx, m.owner, m.o.NodeID, idle)
 }

@@ -12,16 +12,16 @@ const (
 )
 
 // gently returns records whose readers rest between short bursts, unless the uploads are behind.
-func (t *epochWorker) gently(v view, records io.ReaderAt) io.ReaderAt {
-	if t.o.Rest == nil || v.full || bytesOf(v.pending) >= hurryFrom*int64(t.o.ObjectBytes) {
+func (w *epochWorker) gently(v view, records io.ReaderAt) io.ReaderAt {
+	if w.o.Rest == nil || v.full || bytesOf(v.pending) >= hurryFrom*int64(w.o.ObjectBytes) {
 		return records
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if len(t.copies.waiting) > 0 { // other partitions wait for this copier
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.copies.waiting) > 0 { // other partitions wait for this copier
 		return records
 	}
-	return resting{records, t.o.Rest}
+	return resting{records, w.o.Rest}
 }
 
 type resting struct {

@@ -34,7 +34,7 @@ type runner struct {
 	loggedAt time.Time
 }
 
-// schedule says when a term gets its next turn.
+// schedule says when a worker gets its next turn.
 type schedule struct {
 	topic *metadata.Topic
 	seen  int64 // the last stable offset plus the start, which both grow
@@ -42,130 +42,130 @@ type schedule struct {
 }
 
 // Apply follows the images that the set has applied.
-func (k *Uploader) Apply(image *metadata.Image) {
+func (u *Uploader) Apply(image *metadata.Image) {
 	var topics []*metadata.Topic
 	for t := range image.Topics() {
 		if image.Tiered(t) {
 			topics = append(topics, t)
 		}
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if slices.Equal(topics, k.topics) || k.stopped {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if slices.Equal(topics, u.topics) || u.stopped {
 		return
 	}
-	if k.topics = topics; k.stop == nil {
-		k.changed = make(chan struct{}, 1)
-		k.stop = background.Go(k.run)
+	if u.topics = topics; u.stop == nil {
+		u.changed = make(chan struct{}, 1)
+		u.stop = background.Go(u.run)
 	}
-	k.poke()
+	u.poke()
 }
 
 // Recheck gives a partition its turn soon. A reader that misses the manifest calls it.
-func (k *Uploader) Recheck(p *replica.Partition) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if t := k.terms[p]; t != nil && !t.dueAt.IsZero() {
-		t.dueAt = time.Time{}
-		k.poke()
+func (u *Uploader) Recheck(p *replica.Partition) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if w := u.workers[p]; w != nil && !w.dueAt.IsZero() {
+		w.dueAt = time.Time{}
+		u.poke()
 	}
 }
 
-func (k *Uploader) poke() {
+func (u *Uploader) poke() {
 	select {
-	case k.changed <- struct{}{}:
+	case u.changed <- struct{}{}:
 	default:
 	}
 }
 
 // Stop ends all work for good, and waits for it.
-func (k *Uploader) Stop() {
-	k.mu.Lock()
-	k.stopped = true
-	k.mu.Unlock()
-	if k.stop != nil {
-		k.stop()
+func (u *Uploader) Stop() {
+	u.mu.Lock()
+	u.stopped = true
+	u.mu.Unlock()
+	if u.stop != nil {
+		u.stop()
 	}
 }
 
-func (k *Uploader) run(ctx context.Context) {
-	var workers sync.WaitGroup
-	defer workers.Wait()
+func (u *Uploader) run(ctx context.Context) {
+	var goroutines sync.WaitGroup
+	defer goroutines.Wait()
 	for ctx.Err() == nil {
-		pause := k.round(ctx, &workers)
+		pause := u.round(ctx, &goroutines)
 		select {
 		case <-time.After(pause):
-		case <-k.changed:
+		case <-u.changed:
 		case <-ctx.Done():
 		}
 	}
 }
 
 // round gives each partition that needs it a turn, and returns the pause until the next round.
-func (k *Uploader) round(ctx context.Context, workers *sync.WaitGroup) time.Duration {
-	k.mu.Lock()
-	topics := k.topics
-	k.mu.Unlock()
-	pause, led := k.o.Interval, make(map[*replica.Partition]bool)
+func (u *Uploader) round(ctx context.Context, goroutines *sync.WaitGroup) time.Duration {
+	u.mu.Lock()
+	topics := u.topics
+	u.mu.Unlock()
+	pause, led := u.o.Interval, make(map[*replica.Partition]bool)
 	for _, topic := range topics {
-		every := min(k.o.Interval, max(k.o.Policy(k.o.Set.Image(), topic).Within/8, 10*time.Millisecond))
+		every := min(u.o.Interval, max(u.o.Policy(u.o.Set.Image(), topic).Within/8, 10*time.Millisecond))
 		pause = min(pause, every)
 		for n := range topic.Partitions {
-			p, err := k.o.Set.GetByID(topic.ID, topic.Name, int32(n))
+			p, err := u.o.Set.GetByID(topic.ID, topic.Name, int32(n))
 			if err != nil || ctx.Err() != nil {
 				continue
 			}
-			t := k.epochWorker(p)
-			if t == nil {
+			w := u.worker(p)
+			if w == nil {
 				continue
 			}
 			led[p] = true
-			due, busy := t.due(topic, every)
+			due, busy := w.due(topic, every)
 			if busy {
 				pause = min(pause, busyPause)
 			}
 			if due {
-				t.report(ctx, uploadsFail, k.Trim(ctx, p))
-				t.queueCopy(ctx, workers)
-				t.queueSweep(ctx, workers)
+				w.report(ctx, uploadsFail, u.Trim(ctx, p))
+				w.queueCopy(ctx, goroutines)
+				w.queueSweep(ctx, goroutines)
 			}
 		}
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	maps.DeleteFunc(k.terms, func(p *replica.Partition, _ *epochWorker) bool { return !led[p] })
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	maps.DeleteFunc(u.workers, func(p *replica.Partition, _ *epochWorker) bool { return !led[p] })
 	return pause
 }
 
-func (t *epochWorker) due(topic *metadata.Topic, every time.Duration) (due, busy bool) {
-	now, seen := t.o.Now(), t.p.Log().Offsets().LastStable+t.p.Tier().Start
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	failing := t.copying.failing()
-	changed := seen != t.seen || topic != t.topic
-	if due = changed || !now.Before(t.dueAt) || failing && !t.copying.queued && !now.Before(t.copying.retryAt); due {
-		t.seen, t.topic, t.dueAt = seen, topic, now.Add(every)
+func (w *epochWorker) due(topic *metadata.Topic, every time.Duration) (due, busy bool) {
+	now, seen := w.o.Now(), w.p.Log().Offsets().LastStable+w.p.Tier().Start
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	failing := w.copying.failing()
+	changed := seen != w.seen || topic != w.topic
+	if due = changed || !now.Before(w.dueAt) || failing && !w.copying.queued && !now.Before(w.copying.retryAt); due {
+		w.seen, w.topic, w.dueAt = seen, topic, now.Add(every)
 	}
-	return due, changed || failing || t.copying.queued
+	return due, changed || failing || w.copying.queued
 }
 
 // MayLog reports whether the next line about a failure of the store is due. The snapshots of the cluster share this pace.
-func (k *Uploader) MayLog() bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	now := k.o.Now()
-	if now.Sub(k.loggedAt) < logPause {
+func (u *Uploader) MayLog() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	now := u.o.Now()
+	if now.Sub(u.loggedAt) < logPause {
 		return false
 	}
-	k.loggedAt = now
+	u.loggedAt = now
 	return true
 }
 
-func (t *epochWorker) report(ctx context.Context, text string, err error) {
+func (w *epochWorker) report(ctx context.Context, text string, err error) {
 	if err == nil || err == tier.ErrReadOnly || ctx.Err() != nil {
 		return
 	}
-	if t.MayLog() {
-		t.o.Logger.Error(text, "topic", t.p.Topic(), "partition", t.p.ID(), "err", err)
+	if w.MayLog() {
+		w.o.Logger.Error(text, "topic", w.p.Topic(), "partition", w.p.ID(), "err", err)
 	}
 }

@@ -21,7 +21,7 @@ const (
 type garbage struct {
 	manifests, others []string   // commits have dropped them
 	outdated          tier.Stamp // Copy must move the pointer above this stamp
-	settled           int64      // this term's writes with a higher sequence are under way
+	settled           int64      // this epoch's writes with a higher sequence are under way
 	sweepAt           time.Time  // of the next list
 	sweepPause        time.Duration
 	unknown           string
@@ -29,108 +29,108 @@ type garbage struct {
 
 // Sweep deletes the garbage of a partition. It can overlap Copy, so that no upload waits for a deletion. Calls for one partition and leader epoch
 // must not overlap.
-func (k *Uploader) Sweep(ctx context.Context, p *replica.Partition) error {
-	if t := k.epochWorker(p); t != nil {
-		return t.sweep(ctx)
+func (u *Uploader) Sweep(ctx context.Context, p *replica.Partition) error {
+	if w := u.worker(p); w != nil {
+		return w.sweep(ctx)
 	}
 	return nil
 }
 
-func (t *epochWorker) sweep(ctx context.Context) error {
+func (w *epochWorker) sweep(ctx context.Context) error {
 	ctx = bucket.WithJob(ctx, bucket.Deletions)
-	t.mu.Lock()
-	g, due := t.garbage, t.listDue()
-	t.manifests, t.others = nil, nil
-	t.mu.Unlock()
-	err := t.deleteDropped(ctx, g)
+	w.mu.Lock()
+	g, due := w.garbage, w.listDue()
+	w.manifests, w.others = nil, nil
+	w.mu.Unlock()
+	err := w.deleteDropped(ctx, g)
 	if err == nil && due {
-		err = t.deleteOrphans(ctx, g.settled)
+		err = w.deleteOrphans(ctx, g.settled)
 	}
 	if err != nil {
-		t.sweepSoon()
+		w.sweepSoon()
 	}
-	if err == nil && !due || t.overtaken(err) {
+	if err == nil && !due || w.overtaken(err) {
 		return nil
 	}
-	t.record(&t.sweeping, err, t.o.Interval, maxSweepRetry*t.o.Interval)
+	w.record(&w.sweeping, err, w.o.Interval, maxSweepRetry*w.o.Interval)
 	return err
 }
 
 // listDue needs Uploader.mu.
-func (t *epochWorker) listDue() bool {
-	now := t.o.Now()
-	return !now.Before(t.sweepAt) && !now.Before(t.sweeping.retryAt)
+func (w *epochWorker) listDue() bool {
+	now := w.o.Now()
+	return !now.Before(w.sweepAt) && !now.Before(w.sweeping.retryAt)
 }
 
-func (t *epochWorker) sweepSoon() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if at := t.o.Now().Add(t.o.Interval); at.Before(t.sweepAt) {
-		t.sweepAt = at
+func (w *epochWorker) sweepSoon() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if at := w.o.Now().Add(w.o.Interval); at.Before(w.sweepAt) {
+		w.sweepAt = at
 	}
-	t.sweepPause = t.o.Interval
+	w.sweepPause = w.o.Interval
 }
 
 // discard leaves to Sweep what a commit has made garbage.
-func (t *epochWorker) discard(manifest tier.Stamp, dropped []tier.Entry) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.manifests = append(t.manifests, t.folder.Key(manifest, tier.KindManifest))
+func (w *epochWorker) discard(manifest tier.Stamp, dropped []tier.Entry) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.manifests = append(w.manifests, w.folder.Key(manifest, tier.KindManifest))
 	for _, e := range dropped {
-		t.others = append(t.others, e.Keys(t.folder)...)
+		w.others = append(w.others, e.Keys(w.folder)...)
 	}
 }
 
 // deleteDropped needs no list. The manifests go first, so that none is left without its objects.
-func (t *epochWorker) deleteDropped(ctx context.Context, g garbage) error {
+func (w *epochWorker) deleteDropped(ctx context.Context, g garbage) error {
 	if len(g.manifests) == 0 {
 		return nil
 	}
-	if err := t.o.Bucket.Delete(ctx, g.manifests...); err != nil {
+	if err := w.o.Bucket.Delete(ctx, g.manifests...); err != nil {
 		return err
 	}
-	return t.o.Bucket.Delete(ctx, g.others...)
+	return w.o.Bucket.Delete(ctx, g.others...)
 }
 
 // deleteOrphans lists the partition's folder, and deletes what interrupted steps have left. `settled` must be from before the call.
-func (t *epochWorker) deleteOrphans(ctx context.Context, settled int64) error {
-	adopted := t.adopted.Load() // before the pointer is read
-	v, err := t.look()
+func (w *epochWorker) deleteOrphans(ctx context.Context, settled int64) error {
+	adopted := w.adopted.Load() // before the pointer is read
+	v, err := w.look()
 	if err != nil || v.at.Live() && (!adopted || v.at.Adopted) || !v.at.Live() && v.policy.Enabled { // Copy comes first
 		return err
 	}
-	t.mu.Lock()
-	t.sweepPause = min(4*t.sweepPause, maxSweepPause)
-	t.sweepAt = v.now.Add(t.sweepPause)
-	t.mu.Unlock()
-	if _, absent := t.o.Bucket.(bucket.Absent); absent && v.at.Off || v.at.Stamp == (tier.Stamp{}) { // the user has given the tier up, or it was never on
+	w.mu.Lock()
+	w.sweepPause = min(4*w.sweepPause, maxSweepPause)
+	w.sweepAt = v.now.Add(w.sweepPause)
+	w.mu.Unlock()
+	if _, absent := w.o.Bucket.(bucket.Absent); absent && v.at.Off || v.at.Stamp == (tier.Stamp{}) { // the user has given the tier up, or it was never on
 		return nil
 	}
-	s := search{epochWorker: t, at: v.at, settled: settled, highest: v.at.Stamp}
+	s := search{epochWorker: w, at: v.at, settled: settled, highest: v.at.Stamp}
 	if err := s.run(ctx); err != nil {
 		return err
 	}
 	if s.highest != v.at.Stamp && v.at.Live() {
-		t.outdate(s.highest)
+		w.outdate(s.highest)
 	} else if s.highest != v.at.Stamp {
-		if m, err := t.folder.Manifest(ctx, t.o.Bucket, s.highest); err != nil {
+		if m, err := w.folder.Manifest(ctx, w.o.Bucket, s.highest); err != nil {
 			return err
-		} else if len(m.Entries) == 0 && s.highest.Generation <= t.owner().Generation { // the tier was on for a moment
-			t.sweepSoon()
-			return t.switchOff(ctx, v, s.highest)
+		} else if len(m.Entries) == 0 && s.highest.Generation <= w.owner().Generation { // the tier was on for a moment
+			w.sweepSoon()
+			return w.switchOff(ctx, v, s.highest)
 		}
-		s.unknown = t.folder.Key(s.highest, tier.KindManifest)
+		s.unknown = w.folder.Key(s.highest, tier.KindManifest)
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.unknown = s.unknown
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.unknown = s.unknown
 	return nil
 }
 
-func (t *epochWorker) outdate(s tier.Stamp) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.outdated = higher(t.outdated, s)
+func (w *epochWorker) outdate(s tier.Stamp) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.outdated = higher(w.outdated, s)
 }
 
 // search is one pass over the folder of a partition.

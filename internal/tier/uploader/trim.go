@@ -12,47 +12,47 @@ import (
 )
 
 // Trim does all work for a partition that needs no bucket, so that a store which hangs does not stop retention.
-func (k *Uploader) Trim(ctx context.Context, p *replica.Partition) error {
-	t := k.epochWorker(p)
-	if t == nil {
+func (u *Uploader) Trim(ctx context.Context, p *replica.Partition) error {
+	w := u.worker(p)
+	if w == nil {
 		return nil
 	}
 	if err := p.YieldToTier(); err != nil {
 		return err
 	}
-	if err := t.trim(ctx); !t.overtaken(err) {
+	if err := w.trim(ctx); !w.overtaken(err) {
 		return err
 	}
 	return nil
 }
 
 // overtaken reports whether an error comes from an election or a deletion during the step.
-func (t *epochWorker) overtaken(err error) bool {
+func (w *epochWorker) overtaken(err error) bool {
 	return err != nil && (errors.Is(err, errOvertaken) || errors.Is(err, kerr.FencedLeaderEpoch) || errors.Is(err, kerr.OffsetOutOfRange) ||
-		t.p.CheckLeader(t.epoch) != nil)
+		w.p.CheckLeader(w.epoch) != nil)
 }
 
-func (t *epochWorker) trim(ctx context.Context) error {
-	adopted := t.adopted.Load() // before the pointer is read
-	v, err := t.look()
+func (w *epochWorker) trim(ctx context.Context) error {
+	adopted := w.adopted.Load() // before the pointer is read
+	v, err := w.look()
 	if err != nil {
 		return err
 	}
-	t.note(v)
+	w.note(v)
 	switch {
 	case !v.policy.Enabled && !v.at.Live():
 		return nil
 	case !v.policy.Enabled && v.policy.DeleteOnDisable:
-		return t.switchOff(ctx, v, v.at.Stamp)
+		return w.switchOff(ctx, v, v.at.Stamp)
 	}
 	if !adopted && v.LogStart > v.at.Next() { // the bucket can have records in between, whose times are unknown
 		v.policy.Total.Ms = -1
 	}
 	start := max(v.at.Start, v.expired())
-	if err := t.DeleteRecords(ctx, t.p, t.epoch, start); err != nil {
+	if err := w.DeleteRecords(ctx, w.p, w.epoch, start); err != nil {
 		return err
 	}
-	if uploaded := min(v.at.End, v.LastStable); adopted && v.at.Live() && v.policy.uploads() && t.shared() {
+	if uploaded := min(v.at.End, v.LastStable); adopted && v.at.Live() && v.policy.uploads() && w.shared() {
 		if start = max(start, v.policy.Local.end(v.local, uploaded, v.now)); v.full {
 			start = max(start, uploaded)
 		}
@@ -60,33 +60,33 @@ func (t *epochWorker) trim(ctx context.Context) error {
 	if start = min(start, v.HighWatermark); start <= v.LogStart {
 		return nil
 	}
-	if _, err := t.p.DeleteRecordsBefore(start); err != nil {
+	if _, err := w.p.DeleteRecordsBefore(start); err != nil {
 		return err
 	}
-	if _, err := t.p.Log().Retain(v.now.UnixMilli()); err != nil || start <= t.p.Tier().Start {
+	if _, err := w.p.Log().Retain(v.now.UnixMilli()); err != nil || start <= w.p.Tier().Start {
 		return err
 	}
-	return t.noteCold(ctx, v, start)
+	return w.noteCold(ctx, v, start)
 }
 
 // shared reports whether each broker that can lead the partition would find its uploads. After a time without all proofs, Copy must first
-// compare the pointer with the bucket again: the brokers may have agreed on a store that lacks the uploads of this term.
-func (t *epochWorker) shared() bool {
-	image := t.o.Controller.Image()
-	topic, ok := image.TopicByID(t.p.TopicID())
-	if !ok || int(t.p.ID()) >= len(topic.Partitions) || len(image.TierUnproved(topic.Partitions[t.p.ID()].Replicas)) > 0 {
-		t.unproved.Store(true)
+// compare the pointer with the bucket again: the brokers may have agreed on a store that lacks the uploads of this epoch.
+func (w *epochWorker) shared() bool {
+	image := w.o.Controller.Image()
+	topic, ok := image.TopicByID(w.p.TopicID())
+	if !ok || int(w.p.ID()) >= len(topic.Partitions) || len(image.TierUnproved(topic.Partitions[w.p.ID()].Replicas)) > 0 {
+		w.unproved.Store(true)
 		return false
 	}
-	if t.unproved.Load() {
-		t.adopted.Store(false)
-		t.unproved.Store(false)
+	if w.unproved.Load() {
+		w.adopted.Store(false)
+		w.unproved.Store(false)
 	}
-	return t.adopted.Load()
+	return w.adopted.Load()
 }
 
 // noteCold records the times of the records that have left the disk.
-func (t *epochWorker) noteCold(ctx context.Context, v view, start int64) error {
+func (w *epochWorker) noteCold(ctx context.Context, v view, start int64) error {
 	cold := tier.Cold{End: start, Time: v.at.TimeBelow(v.LogStart)}
 	for _, s := range v.local {
 		if s.Base < start {
@@ -96,7 +96,7 @@ func (t *epochWorker) noteCold(ctx context.Context, v view, start int64) error {
 	if len(v.local) == 0 || v.local[0].Base > v.LogStart { // another step has deleted segments during the look
 		return nil
 	}
-	return t.move(ctx, t.p, t.epoch, t.epoch, func(at tier.Pointer) (tier.Pointer, error) {
+	return w.move(ctx, w.p, w.epoch, w.epoch, func(at tier.Pointer) (tier.Pointer, error) {
 		if at.Live() && cold.End > at.Cold.End {
 			at.Cold = cold
 		}
@@ -119,10 +119,10 @@ func (v view) expires(oldest tier.Span, size int64) bool {
 }
 
 // switchOff records that all objects are garbage: those up to a stamp, and all of this leader epoch, because an upload can be under way.
-func (t *epochWorker) switchOff(ctx context.Context, v view, upTo tier.Stamp) error {
-	stamp := higher(t.stamp(), upTo)
+func (w *epochWorker) switchOff(ctx context.Context, v view, upTo tier.Stamp) error {
+	stamp := higher(w.stamp(), upTo)
 	stamp.BrokerEpoch, stamp.Sequence = math.MaxInt64, 0
-	return t.swap(ctx, v.at.Stamp, t.epoch, func(at tier.Pointer) tier.Pointer {
+	return w.swap(ctx, v.at.Stamp, w.epoch, func(at tier.Pointer) tier.Pointer {
 		return tier.Pointer{Stamp: stamp, Off: true, Start: max(at.Start, v.LogStart)}
 	})
 }

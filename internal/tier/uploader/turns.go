@@ -17,7 +17,7 @@ const (
 	oldestEvery = 4
 )
 
-// task is the state of Copy or of Sweep for one term. Uploader.mu guards it.
+// task is the state of Copy or of Sweep for one worker. Uploader.mu guards it.
 type task struct {
 	queued            bool // or running
 	err               error
@@ -25,15 +25,15 @@ type task struct {
 }
 
 // record stores the result of a task. The pause after a failure is as long as the failures have lasted, within limits.
-func (t *epochWorker) record(of *task, err error, shortest, longest time.Duration) {
+func (w *epochWorker) record(of *task, err error, shortest, longest time.Duration) {
 	if errors.Is(err, tier.ErrReadOnly) {
-		t.adopted.Store(false)
+		w.adopted.Store(false)
 	} else if err != nil {
-		t.Failures.Add(1)
+		w.Failures.Add(1)
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	now := t.o.Now()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := w.o.Now()
 	if of.err == nil {
 		of.failedAt = now
 	}
@@ -44,34 +44,34 @@ func (t *epochWorker) record(of *task, err error, shortest, longest time.Duratio
 
 func (t *task) failing() bool { return t.err != nil && !errors.Is(t.err, tier.ErrReadOnly) }
 
-// queue has the terms that wait for a task. Its workers end when it is empty. Uploader.mu guards it.
+// queue has the workers that wait for a task. Its goroutines end when it is empty. Uploader.mu guards it.
 type queue struct {
-	waiting        []*epochWorker
-	workers, turns int
+	waiting           []*epochWorker
+	goroutines, turns int
 }
 
-// add reports whether the caller must start another worker.
-func (q *queue) add(t *epochWorker, most int) (start bool) {
-	if q.waiting, start = append(q.waiting, t), q.workers < most; start {
-		q.workers++
+// add reports whether the caller must start another goroutine.
+func (q *queue) add(w *epochWorker, most int) (start bool) {
+	if q.waiting, start = append(q.waiting, w), q.goroutines < most; start {
+		q.goroutines++
 	}
 	return start
 }
 
 func (q *queue) take(i int) *epochWorker {
-	t := q.waiting[i]
+	w := q.waiting[i]
 	q.waiting = slices.Delete(q.waiting, i, i+1)
-	return t
+	return w
 }
 
-// takeSmallest prefers the term with the fewest pending bytes, so that a new record does not wait for the history of other partitions.
+// takeSmallest prefers the worker with the fewest pending bytes, so that a new record does not wait for the history of other partitions.
 func (q *queue) takeSmallest() *epochWorker {
 	if q.turns++; q.turns%oldestEvery == 0 {
 		return q.take(0)
 	}
 	smallest := 0
-	for i, t := range q.waiting {
-		if t.pending < q.waiting[smallest].pending {
+	for i, w := range q.waiting {
+		if w.pending < q.waiting[smallest].pending {
 			smallest = i
 		}
 	}
@@ -79,66 +79,66 @@ func (q *queue) takeSmallest() *epochWorker {
 }
 
 // keepsWaiting reports whether a much smaller upload waits for a copier.
-func (t *epochWorker) keepsWaiting(pending int64) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return slices.ContainsFunc(t.copies.waiting, func(other *epochWorker) bool { return other.pending > 0 && other.pending < pending/2 })
+func (w *epochWorker) keepsWaiting(pending int64) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.copies.waiting, func(other *epochWorker) bool { return other.pending > 0 && other.pending < pending/2 })
 }
 
-func (t *epochWorker) queueCopy(ctx context.Context, workers *sync.WaitGroup) {
-	most := t.o.Copiers()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.copying.queued || t.o.Now().Before(t.copying.retryAt) {
+func (w *epochWorker) queueCopy(ctx context.Context, goroutines *sync.WaitGroup) {
+	most := w.o.Copiers()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.copying.queued || w.o.Now().Before(w.copying.retryAt) {
 		return
 	}
-	if t.copying.queued = true; t.copies.add(t, most) {
-		workers.Go(func() { t.runCopier(ctx, workers) })
+	if w.copying.queued = true; w.copies.add(w, most) {
+		goroutines.Go(func() { w.runCopier(ctx, goroutines) })
 	}
 }
 
-func (k *Uploader) runCopier(ctx context.Context, workers *sync.WaitGroup) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for len(k.copies.waiting) > 0 && ctx.Err() == nil {
-		t := k.copies.takeSmallest()
-		k.mu.Unlock()
-		before := t.p.Tier().Stamp
-		more, err := t.copy(ctx)
-		t.report(ctx, uploadsFail, err)
-		if t.queueSweep(ctx, workers); t.p.Tier().Stamp != before {
-			t.report(ctx, uploadsFail, k.Trim(ctx, t.p))
+func (u *Uploader) runCopier(ctx context.Context, goroutines *sync.WaitGroup) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for len(u.copies.waiting) > 0 && ctx.Err() == nil {
+		w := u.copies.takeSmallest()
+		u.mu.Unlock()
+		before := w.p.Tier().Stamp
+		more, err := w.copy(ctx)
+		w.report(ctx, uploadsFail, err)
+		if w.queueSweep(ctx, goroutines); w.p.Tier().Stamp != before {
+			w.report(ctx, uploadsFail, u.Trim(ctx, w.p))
 		}
-		k.mu.Lock()
-		if t.copying.queued = more; more {
-			k.copies.waiting = append(k.copies.waiting, t)
+		u.mu.Lock()
+		if w.copying.queued = more; more {
+			u.copies.waiting = append(u.copies.waiting, w)
 		}
 	}
-	k.copies.workers--
+	u.copies.goroutines--
 }
 
-func (t *epochWorker) queueSweep(ctx context.Context, workers *sync.WaitGroup) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.sweeping.queued || len(t.manifests) == 0 && !t.listDue() {
+func (w *epochWorker) queueSweep(ctx context.Context, goroutines *sync.WaitGroup) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.sweeping.queued || len(w.manifests) == 0 && !w.listDue() {
 		return
 	}
-	if t.sweeping.queued = true; t.sweeps.add(t, sweepers) {
-		workers.Go(func() { t.runSweeper(ctx) })
+	if w.sweeping.queued = true; w.sweeps.add(w, sweepers) {
+		goroutines.Go(func() { w.runSweeper(ctx) })
 	}
 }
 
-func (k *Uploader) runSweeper(ctx context.Context) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for len(k.sweeps.waiting) > 0 && ctx.Err() == nil {
-		t := k.sweeps.take(0)
-		k.mu.Unlock()
-		t.report(ctx, deletionsFail, t.sweep(ctx))
-		k.mu.Lock()
-		if t.sweeping.queued = len(t.manifests) > 0; t.sweeping.queued {
-			k.sweeps.waiting = append(k.sweeps.waiting, t)
+func (u *Uploader) runSweeper(ctx context.Context) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for len(u.sweeps.waiting) > 0 && ctx.Err() == nil {
+		w := u.sweeps.take(0)
+		u.mu.Unlock()
+		w.report(ctx, deletionsFail, w.sweep(ctx))
+		u.mu.Lock()
+		if w.sweeping.queued = len(w.manifests) > 0; w.sweeping.queued {
+			u.sweeps.waiting = append(u.sweeps.waiting, w)
 		}
 	}
-	k.sweeps.workers--
+	u.sweeps.goroutines--
 }

@@ -41,7 +41,7 @@ func TestRefusedListsStopNeitherUploadsNorRetention(t *testing.T) {
 	l.o.PageEntries = 64 // the objects of a page that expires as a whole need a list
 	l.want(0, 0, 0)
 	l.bucket.Before(buckettest.Fail(errDown, buckettest.List))
-	l.terms[l.p].sweepSoon()
+	l.workers[l.p].sweepSoon()
 	l.write(31)
 	_ = l.settle()
 	l.policy.Total.Bytes = 4 * batchBytes
@@ -89,9 +89,9 @@ func TestSweepDuringUploadLeavesItAlone(t *testing.T) {
 	l := filled(t)
 	l.write(6)
 	l.bucket.After(func(_ context.Context, c buckettest.Call) error {
-		if epochWorker := l.terms[l.p]; c.Op == buckettest.Put {
-			epochWorker.sweepAt = l.now
-			if l.must(l.Sweep(t.Context(), l.p)); epochWorker.outdated != (tier.Stamp{}) {
+		if w := l.workers[l.p]; c.Op == buckettest.Put {
+			w.sweepAt = l.now
+			if l.must(l.Sweep(t.Context(), l.p)); w.outdated != (tier.Stamp{}) {
 				t.Errorf("%s counts as an orphan", c.Key)
 			}
 		}
@@ -107,7 +107,7 @@ func TestDamagedManifestKeepsLocalRecords(t *testing.T) {
 	l.write(7)
 	l.want(0, 0, 6)
 	l.bucket.Set(l.folder.Key(l.p.Tier().Stamp, tier.KindManifest), nil)
-	l.terms[l.p].sweepSoon()
+	l.workers[l.p].sweepSoon()
 	_ = l.settle()
 	l.policy.Local.Bytes = 1
 	err := l.settle()

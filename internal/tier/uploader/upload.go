@@ -15,16 +15,16 @@ import (
 )
 
 // uploadSome adds objects to a manifest. After an error the manifest has those before.
-func (t *epochWorker) uploadSome(ctx context.Context, v view, m *tier.Manifest, to int64) error {
+func (w *epochWorker) uploadSome(ctx context.Context, v view, m *tier.Manifest, to int64) error {
 	sent, pending := int64(0), bytesOf(v.pending)
-	if pending >= hurryFrom*int64(t.o.ObjectBytes) {
+	if pending >= hurryFrom*int64(w.o.ObjectBytes) {
 		ctx = bucket.WithJob(ctx, bucket.Backlog)
 	}
 	for range objectsPerCommit {
-		if m.End >= to && !t.fills(v, sent) || sent > 0 && (t.o.Now().Sub(v.now) > t.o.Interval || t.keepsWaiting(pending-sent)) {
+		if m.End >= to && !w.fills(v, sent) || sent > 0 && (w.o.Now().Sub(v.now) > w.o.Interval || w.keepsWaiting(pending-sent)) {
 			break
 		}
-		n, err := t.upload(ctx, v, m)
+		n, err := w.upload(ctx, v, m)
 		if sent += n; err != nil || n == 0 {
 			return err
 		}
@@ -33,19 +33,19 @@ func (t *epochWorker) uploadSome(ctx context.Context, v view, m *tier.Manifest, 
 }
 
 // upload adds the next stable batches of one segment, and returns their size.
-func (t *epochWorker) upload(ctx context.Context, v view, m *tier.Manifest) (int64, error) {
-	log := t.p.Log()
-	records, err := log.Read(max(m.End, v.LogStart), v.LastStable, t.o.ObjectBytes, true)
+func (w *epochWorker) upload(ctx context.Context, v view, m *tier.Manifest) (int64, error) {
+	log := w.p.Log()
+	records, err := log.Read(max(m.End, v.LogStart), v.LastStable, w.o.ObjectBytes, true)
 	defer records.Release()
 	if err != nil || records.Len() == 0 {
 		return 0, err
 	}
-	next, body := *m, t.gently(v, records)
+	next, body := *m, w.gently(v, records)
 	e, err := describe(&next, body, int64(records.Len()))
 	if err != nil {
 		return 0, fmt.Errorf("the local log is damaged at offset %d: %w", next.End, err)
 	}
-	if e.Stamp, e.Time = t.stamp(), e.MaxTime; e.Time < 0 {
+	if e.Stamp, e.Time = w.stamp(), e.MaxTime; e.Time < 0 {
 		e.Time = v.now.UnixMilli()
 	}
 	var aborted []tier.Aborted
@@ -54,28 +54,28 @@ func (t *epochWorker) upload(ctx context.Context, v view, m *tier.Manifest) (int
 	}); err != nil {
 		return 0, err
 	}
-	if !t.p.LedLast(t.epoch) { // a follower's log can change below its old last stable offset
+	if !w.p.LedLast(w.epoch) { // a follower's log can change below its old last stable offset
 		return 0, errOvertaken
 	}
-	if t.o.Throttle != nil {
-		if err := t.o.Throttle(ctx, records.Len()); err != nil {
+	if w.o.Throttle != nil {
+		if err := w.o.Throttle(ctx, records.Len()); err != nil {
 			return 0, err
 		}
 	}
-	if err := t.o.Bucket.Put(ctx, t.folder.Key(e.Stamp, tier.KindRecords), body, e.Bytes); err != nil {
+	if err := w.o.Bucket.Put(ctx, w.folder.Key(e.Stamp, tier.KindRecords), body, e.Bytes); err != nil {
 		return 0, err
 	}
 	if e.Aborted = len(aborted) > 0; e.Aborted {
-		if err := tier.WriteJSON(ctx, t.o.Bucket, t.folder.Key(e.Stamp, tier.KindAborted), aborted); err != nil {
+		if err := tier.WriteJSON(ctx, w.o.Bucket, w.folder.Key(e.Stamp, tier.KindAborted), aborted); err != nil {
 			return 0, err
 		}
 	}
 	if e.Base < v.LogStart {
-		t.o.Logger.Warn("records have left the disk before their upload, and consumers skip their offsets",
-			"topic", t.p.Topic(), "partition", t.p.ID(), "from", e.Base, "before", v.LogStart)
+		w.o.Logger.Warn("records have left the disk before their upload, and consumers skip their offsets",
+			"topic", w.p.Topic(), "partition", w.p.ID(), "from", e.Base, "before", v.LogStart)
 	}
-	t.uploadedAt = v.now
-	t.Uploaded.Add(e.Bytes)
+	w.uploadedAt = v.now
+	w.Uploaded.Add(e.Bytes)
 	next.Entries = append(next.Entries, e)
 	*m = next
 	return e.Bytes, nil

@@ -21,7 +21,7 @@ import (
 	"blumfeld/internal/tier"
 )
 
-// Options configures a Uploader.
+// Options configures an Uploader.
 type Options struct {
 	NodeID      int32
 	BrokerEpoch func() int64
@@ -52,12 +52,12 @@ type Uploader struct {
 	// Uploaded counts the bytes of records, and Failures the calls of Copy and Sweep that have failed.
 	Uploaded, Failures atomic.Int64
 
-	mu    sync.Mutex // also guards the shared fields of the terms
-	terms map[*replica.Partition]*epochWorker
+	mu      sync.Mutex // also guards the shared fields of the workers
+	workers map[*replica.Partition]*epochWorker
 	runner
 }
 
-// New returns a keeper, which does nothing until [Uploader.Apply] gets a tiered topic.
+// New returns an Uploader, which does nothing until [Uploader.Apply] gets a tiered topic.
 func New(o Options) *Uploader {
 	if o.ObjectBytes == 0 {
 		o.ObjectBytes = 32 << 20
@@ -65,46 +65,46 @@ func New(o Options) *Uploader {
 	if o.PageEntries == 0 {
 		o.PageEntries = 64
 	}
-	k := &Uploader{o: o, terms: make(map[*replica.Partition]*epochWorker)}
-	k.sequence.Store(max(o.Now().UnixMilli(), 0)) // both epochs can repeat after all machines have returned to a snapshot
-	return k
+	u := &Uploader{o: o, workers: make(map[*replica.Partition]*epochWorker)}
+	u.sequence.Store(max(o.Now().UnixMilli(), 0)) // both epochs can repeat after all machines have returned to a snapshot
+	return u
 }
 
 // OwnsStart reports whether a deletion must go through DeleteRecords. That includes a tier that is off, even without a pointer: after a restore
 // the bucket can have a newer manifest, which must not bring deleted records back. The Uploader can be nil.
-func (k *Uploader) OwnsStart(p *replica.Partition) bool {
-	if k == nil {
+func (u *Uploader) OwnsStart(p *replica.Partition) bool {
+	if u == nil {
 		return false
 	}
 	if at := p.Tier(); p.Log().Config().Tiered || at.Live() || at.Off || at.Start > 0 {
 		return true
 	}
-	image := k.o.Controller.Image()
+	image := u.o.Controller.Image()
 	topic, ok := image.TopicByID(p.TopicID())
-	_, absent := k.o.Bucket.(bucket.Absent)
-	return ok && !absent && image.Format() >= metadata.Format5 && k.o.Policy(image, topic).DeleteOnDisable
+	_, absent := u.o.Bucket.(bucket.Absent)
+	return ok && !absent && image.Format() >= metadata.Format5 && u.o.Policy(image, topic).DeleteOnDisable
 }
 
 // DeleteRecords moves the start of a tiered partition for good. It does not need the bucket.
-func (k *Uploader) DeleteRecords(ctx context.Context, p *replica.Partition, leaderEpoch int32, offset int64) error {
+func (u *Uploader) DeleteRecords(ctx context.Context, p *replica.Partition, leaderEpoch int32, offset int64) error {
 	if offset <= p.Tier().Start {
 		return nil
 	}
-	return k.move(ctx, p, leaderEpoch, leaderEpoch, func(at tier.Pointer) (tier.Pointer, error) {
+	return u.move(ctx, p, leaderEpoch, leaderEpoch, func(at tier.Pointer) (tier.Pointer, error) {
 		at.Start = max(at.Start, offset)
 		return at, nil
 	})
 }
 
-func (k *Uploader) move(ctx context.Context, p *replica.Partition, epoch, nextEpoch int32, edit pointerEdit) error {
-	return k.o.Controller.MoveTier(ctx, p.TopicID(), p.ID(), epoch, nextEpoch, k.inEdition(p, edit))
+func (u *Uploader) move(ctx context.Context, p *replica.Partition, epoch, nextEpoch int32, edit pointerEdit) error {
+	return u.o.Controller.MoveTier(ctx, p.TopicID(), p.ID(), epoch, nextEpoch, u.inEdition(p, edit))
 }
 
 type pointerEdit = func(tier.Pointer) (tier.Pointer, error)
 
-func (k *Uploader) inEdition(p *replica.Partition, edit pointerEdit) pointerEdit {
+func (u *Uploader) inEdition(p *replica.Partition, edit pointerEdit) pointerEdit {
 	return func(at tier.Pointer) (tier.Pointer, error) {
-		if k.o.Controller.Image().Edition(p.TopicID(), p.ID()) != p.Edition() { // after a deletion, the id and the epoch can both return
+		if u.o.Controller.Image().Edition(p.TopicID(), p.ID()) != p.Edition() { // after a deletion, the id and the epoch can both return
 			return at, kerr.FencedLeaderEpoch
 		}
 		return edit(at)
@@ -124,18 +124,18 @@ type Status struct {
 }
 
 // Status returns the status of all partitions, in no order. It reads no file.
-func (k *Uploader) Status() (all []Status) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	now := k.o.Now()
-	for p, t := range k.terms {
-		s := Status{Topic: p.Topic(), Partition: p.ID(), Pending: t.pending, Unknown: t.unknown}
-		if t.behind {
-			s.Late = max(0, now.Sub(t.complete)-min(t.within, math.MaxInt64/2))
+func (u *Uploader) Status() (all []Status) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	now := u.o.Now()
+	for p, w := range u.workers {
+		s := Status{Topic: p.Topic(), Partition: p.ID(), Pending: w.pending, Unknown: w.unknown}
+		if w.behind {
+			s.Late = max(0, now.Sub(w.complete)-min(w.within, math.MaxInt64/2))
 		}
-		failed := t.copying
-		if s.Deleting = failed.err == nil && t.sweeping.err != nil; s.Deleting {
-			failed = t.sweeping
+		failed := w.copying
+		if s.Deleting = failed.err == nil && w.sweeping.err != nil; s.Deleting {
+			failed = w.sweeping
 		}
 		if s.Err = failed.err; s.Err != nil {
 			s.Failing = now.Sub(failed.failedAt)

@@ -12,7 +12,7 @@ import (
 	"blumfeld/logstore"
 )
 
-// epochWorker is one leader epoch of a partition.
+// epochWorker does the work for one partition during one leader epoch.
 type epochWorker struct {
 	*Uploader
 	p        *replica.Partition
@@ -27,8 +27,8 @@ type epochWorker struct {
 	uploadedAt time.Time
 	goal       goal
 	unsure     bool           // the outcome of the last commit is unknown
-	draft      *tier.Manifest // the last one that this term has written, until the pointer has moved to it
-	inherited  int64          // the records below this offset may have waited in earlier terms
+	draft      *tier.Manifest // the last one that this worker has written, until the pointer has moved to it
+	inherited  int64          // the records below this offset may have waited in earlier epochs
 
 	// Uploader.mu guards these.
 	complete time.Time // all records that were stable at this time are uploaded
@@ -47,28 +47,28 @@ type goal struct {
 	at     time.Time
 }
 
-// epochWorker returns nil if this broker does not lead the partition.
-func (k *Uploader) epochWorker(p *replica.Partition) *epochWorker {
-	if s := p.State(); s.Leader == k.o.NodeID {
-		return k.termIn(p, s)
+// worker returns nil if this broker does not lead the partition.
+func (u *Uploader) worker(p *replica.Partition) *epochWorker {
+	if s := p.State(); s.Leader == u.o.NodeID {
+		return u.workerIn(p, s)
 	}
 	return nil
 }
 
-func (k *Uploader) termIn(p *replica.Partition, s metadata.PartitionState) *epochWorker {
-	cluster := k.o.Controller.Image().ClusterID()
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	t := k.terms[p]
-	if t == nil || t.epoch < s.LeaderEpoch {
-		now := k.o.Now()
-		t = &epochWorker{
-			Uploader: k, p: p, epoch: s.LeaderEpoch, cluster: cluster, folder: tier.FolderOf(cluster, p.Edition().String(), p.ID()),
-			complete: now, garbage: garbage{settled: k.sequence.Load(), sweepAt: now.Add(k.o.Interval), sweepPause: k.o.Interval},
+func (u *Uploader) workerIn(p *replica.Partition, s metadata.PartitionState) *epochWorker {
+	cluster := u.o.Controller.Image().ClusterID()
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	w := u.workers[p]
+	if w == nil || w.epoch < s.LeaderEpoch {
+		now := u.o.Now()
+		w = &epochWorker{
+			Uploader: u, p: p, epoch: s.LeaderEpoch, cluster: cluster, folder: tier.FolderOf(cluster, p.Edition().String(), p.ID()),
+			complete: now, garbage: garbage{settled: u.sequence.Load(), sweepAt: now.Add(u.o.Interval), sweepPause: u.o.Interval},
 		}
-		k.terms[p] = t
+		u.workers[p] = w
 	}
-	return t
+	return w
 }
 
 // view is the state on which a step decides.
@@ -87,15 +87,15 @@ type view struct {
 // errOvertaken ends a step whose state is out of date. It is no failure.
 var errOvertaken = errors.New("the partition has changed")
 
-func (t *epochWorker) look() (v view, err error) {
-	image, log := t.o.Set.Image(), t.p.Log()
-	topic, ok := image.TopicByID(t.p.TopicID())
-	if !ok || !t.p.LedLast(t.epoch) {
+func (w *epochWorker) look() (v view, err error) {
+	image, log := w.o.Set.Image(), w.p.Log()
+	topic, ok := image.TopicByID(w.p.TopicID())
+	if !ok || !w.p.LedLast(w.epoch) {
 		return v, errOvertaken
 	}
 	// The pointer is read after the offsets, because it moves before the local start.
-	v = view{now: t.o.Now(), Offsets: log.Offsets(), at: t.p.Tier(), policy: t.o.Policy(image, topic), full: log.Dir().Full()}
-	if newest, ok := t.o.Controller.Image().TopicByID(topic.ID); !ok || int(t.p.ID()) >= len(newest.Partitions) || newest.Partitions[t.p.ID()].LeaderEpoch > t.epoch {
+	v = view{now: w.o.Now(), Offsets: log.Offsets(), at: w.p.Tier(), policy: w.o.Policy(image, topic), full: log.Dir().Full()}
+	if newest, ok := w.o.Controller.Image().TopicByID(topic.ID); !ok || int(w.p.ID()) >= len(newest.Partitions) || newest.Partitions[w.p.ID()].LeaderEpoch > w.epoch {
 		return v, errOvertaken // the log has not been compared with a pointer of that epoch
 	}
 	if !v.policy.Enabled && !v.at.Live() {
@@ -113,7 +113,7 @@ func (t *epochWorker) look() (v view, err error) {
 			continue
 		}
 		if s.Base < next {
-			if s, err = t.measure(log, s, next); err != nil {
+			if s, err = w.measure(log, s, next); err != nil {
 				break
 			}
 		}
@@ -123,49 +123,49 @@ func (t *epochWorker) look() (v view, err error) {
 }
 
 // measure returns the part of a segment from an offset on.
-func (t *epochWorker) measure(log *logstore.Log, s tier.Span, from int64) (tier.Span, error) {
-	if known := t.rest.Load(); known != nil && known.Base == from && known.End == s.End {
+func (w *epochWorker) measure(log *logstore.Log, s tier.Span, from int64) (tier.Span, error) {
+	if known := w.rest.Load(); known != nil && known.Base == from && known.End == s.End {
 		return *known, nil
 	}
 	n, err := log.ReadableBytes(from, s.End)
 	if s.Base, s.Bytes = from, int64(n); err == nil {
-		t.rest.Store(&s)
+		w.rest.Store(&s)
 	}
 	return s, err
 }
 
 // note updates the status, and returns how long the oldest pending record may have waited.
-func (t *epochWorker) note(v view) time.Duration {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.within, t.pending = v.policy.Within, bytesOf(v.pending)
-	if t.behind = v.policy.uploads() && !v.policy.holdsBack() && max(v.at.Next(), v.LogStart) < v.LastStable; !t.behind {
-		t.complete = v.now
-	} else if at := time.UnixMilli(v.at.Complete); at.After(t.complete) {
-		t.complete = at
+func (w *epochWorker) note(v view) time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.within, w.pending = v.policy.Within, bytesOf(v.pending)
+	if w.behind = v.policy.uploads() && !v.policy.holdsBack() && max(v.at.Next(), v.LogStart) < v.LastStable; !w.behind {
+		w.complete = v.now
+	} else if at := time.UnixMilli(v.at.Complete); at.After(w.complete) {
+		w.complete = at
 	}
-	return v.now.Sub(t.complete)
+	return v.now.Sub(w.complete)
 }
 
-func (t *epochWorker) owner() tier.Owner {
-	o := t.o.Controller.Image().TierOwner()
-	o.ReadOnly = o.ReadOnly || t.o.ReadOnly
+func (w *epochWorker) owner() tier.Owner {
+	o := w.o.Controller.Image().TierOwner()
+	o.ReadOnly = o.ReadOnly || w.o.ReadOnly
 	return o
 }
 
-func (t *epochWorker) checkOwner(ctx context.Context) error {
-	return t.owner().Check(ctx, t.o.Bucket, t.cluster)
+func (w *epochWorker) checkOwner(ctx context.Context) error {
+	return w.owner().Check(ctx, w.o.Bucket, w.cluster)
 }
 
-func (t *epochWorker) stamp() tier.Stamp {
-	return tier.Stamp{Generation: t.owner().Generation, LeaderEpoch: int64(t.epoch), BrokerEpoch: max(t.o.BrokerEpoch(), 0), Sequence: t.sequence.Add(1)}
+func (w *epochWorker) stamp() tier.Stamp {
+	return tier.Stamp{Generation: w.owner().Generation, LeaderEpoch: int64(w.epoch), BrokerEpoch: max(w.o.BrokerEpoch(), 0), Sequence: w.sequence.Add(1)}
 }
 
 func unchanged(at tier.Pointer) tier.Pointer { return at }
 
 // swap changes the pointer if it still has the stamp `from`, and gives the partition a leader epoch.
-func (t *epochWorker) swap(ctx context.Context, from tier.Stamp, epoch int32, edit func(tier.Pointer) tier.Pointer) error {
-	return t.move(ctx, t.p, t.epoch, epoch, ifStamp(from, edit))
+func (w *epochWorker) swap(ctx context.Context, from tier.Stamp, epoch int32, edit func(tier.Pointer) tier.Pointer) error {
+	return w.move(ctx, w.p, w.epoch, epoch, ifStamp(from, edit))
 }
 
 func ifStamp(from tier.Stamp, edit func(tier.Pointer) tier.Pointer) pointerEdit {

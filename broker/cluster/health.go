@@ -23,14 +23,14 @@ const (
 	loneLook  = 5 * time.Second
 )
 
-// checkup is what the looks of a broker at itself share with its heartbeats and its readiness.
-type checkup struct {
+// healthState is what a broker's checks of itself share with its heartbeats and its readiness.
+type healthState struct {
 	conduct       atomic.Pointer[degraded.Conduct] // nil before the first look
 	heard, survey atomic.Bool                      // a heartbeat was answered since the last look; the last answer
 	unanswered    atomic.Bool                      // no heartbeat was answered for a whole session before the last look
 }
 
-func (c *checkup) report() *degraded.Report {
+func (c *healthState) report() *degraded.Report {
 	if conduct := c.conduct.Load(); conduct != nil {
 		return &conduct.Report
 	}
@@ -38,7 +38,7 @@ func (c *checkup) report() *degraded.Report {
 }
 
 // ready returns why the broker cannot do its work, or nil.
-func (c *checkup) ready() error {
+func (c *healthState) ready() error {
 	if conduct := c.conduct.Load(); conduct != nil && conduct.Sick != "" {
 		return errors.New("the broker cannot do its work: " + conduct.Sick.Text())
 	}
@@ -47,7 +47,7 @@ func (c *checkup) ready() error {
 
 // activeController is what this node tells clients. A store without a vote remembers its last leader for ever, so that the heartbeats keep trying.
 func (m *Member) activeController(votes bool) int32 {
-	if !votes && m.checkup.unanswered.Load() && !m.checkup.heard.Load() {
+	if !votes && m.health.unanswered.Load() && !m.health.heard.Load() {
 		return -1
 	}
 	return m.store.Leader()
@@ -62,22 +62,22 @@ func (m *Member) examine(b Broker, alone func() bool) {
 	probes := probes{m: m, running: make(map[int32]*probe)}
 	for pause := usualLook; backoff.Sleep(m.ctx, pause); {
 		image, applied := m.controller.Image(), b.Set.Image()
-		if admitted = admitted || applied != nil && (applied.Active(m.id) || m.checkup.heard.Load()); !admitted { // it has no work yet
+		if admitted = admitted || applied != nil && (applied.Active(m.id) || m.health.heard.Load()); !admitted { // it has no work yet
 			continue
 		}
-		if unheard += pause; m.checkup.heard.Swap(false) {
+		if unheard += pause; m.health.heard.Swap(false) {
 			unheard = 0
 		}
 		me, _ := image.Broker(m.id)
 		dir, busy := b.Dirs.Hanging(pause)
 		signs := degraded.Signs{
 			Passed: pause, DiskHangs: dir != "", Doubts: b.Replication != nil && b.Replication.Unanswered(), Confirmed: b.Set.Current(),
-			Heard: unheard < m.Contact().Lasts, Survey: m.checkup.survey.Load(), Marked: me.Sick, Known: image.Revision(), Applied: applied.Revision(),
+			Heard: unheard < m.Contact().Lasts, Survey: m.health.survey.Load(), Marked: me.Sick, Known: image.Revision(), Applied: applied.Revision(),
 		}
-		m.checkup.unanswered.Store(!signs.Heard)
+		m.health.unanswered.Store(!signs.Heard)
 		signs.Probes, signs.StoreFails = probes.results()
 		c := self.Look(signs)
-		m.checkup.conduct.Store(&c)
+		m.health.conduct.Store(&c)
 		b.Set.Outdate(c.Outdated)
 		probes.keep(image, c.Probe && !alone())
 		if c.Dismiss != degraded.Nobody {

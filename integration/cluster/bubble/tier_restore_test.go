@@ -219,7 +219,7 @@ func (h *heir) forbidWrites(texts ...string) {
 	})
 }
 
-func TestComebackAfterAllDisksAreLost(t *testing.T) {
+func TestTierRestoreAfterAllDisksAreLost(t *testing.T) {
 	for name, kind := range map[string]struct {
 		machines func(*testing.T, ...string) *nodes
 		size     int
@@ -290,7 +290,7 @@ func TestComebackAfterAllDisksAreLost(t *testing.T) {
 	}
 }
 
-func TestComebackOfWhatIsNewerThanTheSnapshot(t *testing.T) {
+func TestTierRestoreOfWhatIsNewerThanTheSnapshot(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		old := firstHeir(t, 1)
 		old.tiered("deleted")
@@ -329,7 +329,7 @@ func TestComebackOfWhatIsNewerThanTheSnapshot(t *testing.T) {
 	})
 }
 
-func TestComebackAsDrillAndLaterTakeOver(t *testing.T) {
+func TestTierRestoreAsDrillAndLaterTakeOver(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		old := firstHeir(t, 1)
 		spared := old.tiered("spared")
@@ -371,7 +371,7 @@ func TestComebackAsDrillAndLaterTakeOver(t *testing.T) {
 	})
 }
 
-func TestComebackWithLogs(t *testing.T) {
+func TestTierRestoreWithLogs(t *testing.T) {
 	for _, size := range []int{1, 3} {
 		for _, command := range []string{"restore", "recover"} {
 			t.Run(fmt.Sprint(command, size), func(t *testing.T) {
@@ -416,7 +416,7 @@ func TestComebackWithLogs(t *testing.T) {
 	}
 }
 
-func TestComebackAfterRecoverWithoutTheBucket(t *testing.T) {
+func TestTierRestoreAfterRecoverWithoutTheBucket(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		h := firstHeir(t, 1)
 		h.die()
@@ -438,7 +438,7 @@ func TestComebackAfterRecoverWithoutTheBucket(t *testing.T) {
 }
 
 // The user believes that all disks are lost, but two come back.
-func TestComebackOfSurvivors(t *testing.T) {
+func TestTierRestoreOfSurvivors(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		h := firstHeir(t, 3)
 		h.CreateTopicWith(h.Admin, "plain", 1, 3)
@@ -455,7 +455,7 @@ func TestComebackOfSurvivors(t *testing.T) {
 	})
 }
 
-func TestComebackCanBeRepeated(t *testing.T) {
+func TestTierRestoreCanBeRepeated(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		old := firstHeir(t, 3)
 		old.commit("kept", 1)
@@ -493,7 +493,7 @@ func TestComebackCanBeRepeated(t *testing.T) {
 	})
 }
 
-func TestComebackNamesDamage(t *testing.T) {
+func TestTierRestoreNamesDamage(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		old := firstHeir(t, 1)
 		old.commit("kept", 1)
@@ -513,7 +513,7 @@ func TestComebackNamesDamage(t *testing.T) {
 	})
 }
 
-func TestComebackOfOneOfTwoClusters(t *testing.T) {
+func TestTierRestoreOfOneOfTwoClusters(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		one := firstHeir(t, 1)
 		other := newHeir(newJoinable(t), one.objects)
@@ -570,7 +570,7 @@ func TestCopiedDiskDeletesNoObjects(t *testing.T) {
 	})
 }
 
-func TestComebackOfAChosenClusterID(t *testing.T) {
+func TestTierRestoreOfAChosenClusterID(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		h := newHeir(newJoinable(t), new(buckettest.Mem))
 		h.node[0].adjust = func(c *broker.Config) { c.Bucket, c.ClusterID = h.objects, "with/slash" }
