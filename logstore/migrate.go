@@ -61,12 +61,12 @@ func (d *Dir) loadCatalog() error {
 		if !errors.Is(err, manifest.ErrDamaged) {
 			return cmp.Or(err, d.checkFingerprints())
 		}
-		d.logger.Warn("the manifest is rebuilt, and the logs are checked as after a crash", "file", d.file(manifestFile), "err", err)
+		d.logger.Warn("the list of logs is rebuilt, and the logs are checked as after a crash", "file", d.file(manifestFile), "err", err)
 		if d.cleanShutdown = false; format5 {
 			d.catalog.slot(topicPartition{topic: noLog}).Loss = "the list of logs"
 		}
 	} else if _, err := d.fs.Stat(d.file(manifestFile)); err == nil {
-		d.logger.Info("the manifest is discarded, because the directory has files of an older version")
+		d.logger.Info("the list of logs is discarded, because the directory has files of an older version")
 	}
 	for i, e := range exports {
 		d.catalog.exports[i].stale = true

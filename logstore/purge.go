@@ -56,7 +56,7 @@ func (l *Log) Purged() (Purge, error) {
 		return Purge{}, l.failed("read "+purgeFile, err)
 	default:
 		if _, err := fmt.Sscanf(string(contents), purgeFormat, &s.last.End, &s.last.Stamp); err != nil || s.last.End < 0 || s.last.Stamp < 0 {
-			l.logger().Warn("unreadable checkpoint: each committed record counts as purged", "file", l.file(purgeFile))
+			l.logger().Warn("unreadable checkpoint: compaction may have removed tombstones, so replicas that are behind can be copied again", "file", l.file(purgeFile))
 			s.last = l.nextPurge(Purge{}, l.highWatermark.Load())
 		}
 	}

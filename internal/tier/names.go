@@ -44,7 +44,7 @@ func (s *Stamp) UnmarshalText(text []byte) error {
 		*to, _ = strconv.ParseInt(digits, 10, 64)
 	}
 	if s.String() != string(text) || s.LeaderEpoch >= math.MaxInt32 {
-		return fmt.Errorf("%.100q is no stamp", text)
+		return fmt.Errorf("%.100q is not a generation, two epochs and a sequence number", text)
 	}
 	return nil
 }

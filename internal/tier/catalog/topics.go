@@ -195,7 +195,7 @@ func (c Cluster) readPartition(ctx context.Context, f tier.Folder, known tier.Po
 		return nil, err
 	}
 	if highest == (tier.Stamp{}) {
-		unread = fmt.Errorf("the manifest of %s: %w", f, bucket.ErrNotFound)
+		unread = fmt.Errorf("the list of objects of %s: %w", f, bucket.ErrNotFound)
 	}
 	if unread != nil {
 		return &Partition{Pointer: known, damaged: []error{unread}}, nil

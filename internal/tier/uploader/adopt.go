@@ -56,7 +56,7 @@ func (w *epochWorker) adopt(ctx context.Context, v view) error {
 	} else if !continues {
 		move = w.o.Controller.ForkTier
 	}
-	w.o.Logger.Info("the bucket is ahead of the metadata, and its manifest is adopted", "topic", w.p.Topic(), "partition", w.p.ID(), "end", m.End)
+	w.o.Logger.Info("the bucket is ahead of the metadata, so the partition now uses the bucket's list of objects", "topic", w.p.Topic(), "partition", w.p.ID(), "end", m.End)
 	// In the new leader epoch, the replica compares its log with the pointer.
 	edit := w.inEdition(w.p, ifStamp(v.at.Stamp, func(at tier.Pointer) tier.Pointer { return at.Adopt(m) }))
 	return cmp.Or(move(ctx, w.p.TopicID(), w.p.ID(), w.epoch, w.epochAbove(highest), edit), errOvertaken)
