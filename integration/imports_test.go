@@ -92,10 +92,10 @@ var allowed = map[string][]string{
 	"broker/internal/writebehind": {"logstore/vfs"},
 	"broker/internal/pace":        {"broker/throttle"},
 
-	// sickness decides that a broker cannot do its work, and diskwatch has the evidence about its disks.
+	// degraded decides that a broker cannot do its work, and diskwatch has the evidence about its disks.
 	"internal/status/degraded":  {"internal/kafka/wire"},
 	"broker/internal/diskwatch": {"internal/status/degraded", "logstore/vfs"},
-	// hint compares the mark in the log directories with the store, and moves the counters of old metadata ahead.
+	// rollback compares the counter in the log directories with the store, and moves the counters of old metadata ahead.
 	"internal/mirror/offsets": {"internal/mirror/manager", "controller/group", "controller/metadata", "internal/mirror", "internal/kafka/rpc"},
 
 	"broker/internal/rollback": {"internal/mirror", "broker/inventory", "controller", "controller/metadata", "controller/store", "controller/txn"},
@@ -158,7 +158,7 @@ var allowed = map[string][]string{
 
 	// grouphistory owns the events of groups, for the coordinator and for those who show them.
 	"internal/grouphistory": {},
-	// private owns the calls between nodes that Kafka's protocol lacks. wire lists the tags that Blumfeld adds to this protocol.
+	// rpc owns the calls between nodes that Kafka's protocol lacks. wire lists the tags that Blumfeld adds to this protocol.
 	"internal/kafka/rpc":  {"internal/kafka/wire", "protocol", "security/acl"},
 	"internal/kafka/wire": {},
 
@@ -247,7 +247,7 @@ var allowed = map[string][]string{
 	// reset empties the store and the directories, and keeps the sockets for the next node.
 	"broker/internal/reset": {"broker/config", "broker/network", "broker/server", "controller/metadata", "controller/store", "logstore", "logstore/vfs"},
 
-	// mend repairs damaged logs. readable finds the damage, also for search.
+	// logrepair repairs damaged logs. readable finds the damage, also for search.
 	"broker/internal/logrepair": {"broker/internal/readable", "broker/peer", "broker/replica", "controller", "controller/metadata", "internal/kafka/rpc", "internal/status", "logstore"},
 	"broker/internal/readable":  {"logstore", "protocol/batch"},
 
@@ -259,7 +259,7 @@ var allowed = map[string][]string{
 	"internal/doctor/writetimes": {},
 	"internal/doctor/doctorcmd":  {"admin", "cli/call", "cli/terminal", "internal/doctor", "internal/doctor/examine", "internal/status"},
 
-	// verdict judges the facts that admin reads. survey adds what each broker finds in its selfcheck.
+	// status judges the facts that admin reads. survey adds what each broker finds in its selfcheck.
 	"internal/status/survey": {"internal/grouphistory", "admin", "internal/kafka/rpc", "internal/status"},
 	"broker/internal/strays": {"internal/tier/snapshots", "broker/peer", "broker/replica", "controller/metadata", "internal/kafka/rpc", "internal/status", "logstore", "protocol/batch", "security/acl"},
 
