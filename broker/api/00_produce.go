@@ -100,7 +100,7 @@ func appendBatches(ctx context.Context, d *Deps, r *Request, in *kmsg.ProduceReq
 				var w pending
 				w, err = produceOne(ctx, d, &schemas, r.Version, in.Acks, name, t.TopicID, p, check.verification, op)
 				if err == nil && !w.Appended.Duplicate {
-					w.Partition.Trail().Add(r.Received, doctor.MarkEvery, w.Appended.BaseOffset, w.Appended.LastOffset+1)
+					w.Partition.Trail().Add(r.Received, doctor.WriteTimeEvery, w.Appended.BaseOffset, w.Appended.LastOffset+1)
 					r.Evidence.Wrote(in, w.Partition.Topic(), p.Records, r.Received)
 				}
 				if err == nil && r.faults != nil && in.Acks != 0 {

@@ -121,7 +121,7 @@ func (n *stopped) endRebuild(ctx context.Context, f *findings, adopted []string,
 	if err := txn.RaiseEpochs(ctx, n.store, f.producerEpoch); err != nil {
 		return err
 	}
-	if err := rollback.ResetMarks(ctx, n.store, settings.NodeID(n.Values)); err != nil {
+	if err := rollback.ResetCounters(ctx, n.store, settings.NodeID(n.Values)); err != nil {
 		return err
 	}
 	if err := rollback.PauseMirrors(ctx, n.controller.Image(), n.store, out); err != nil {

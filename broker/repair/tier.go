@@ -75,37 +75,37 @@ func (n *stopped) findCluster(ctx context.Context, file *metadata.Image, out io.
 }
 
 // rebuild continues Options.rebuild. It has the same steps for the logs, and those for the bucket between them.
-func (c *tierRestore) rebuild(ctx context.Context, fill func(context.Context, *stopped) error) error {
-	if err := c.fill(ctx, fill); err != nil {
+func (r *tierRestore) rebuild(ctx context.Context, fill func(context.Context, *stopped) error) error {
+	if err := r.fill(ctx, fill); err != nil {
 		return err
 	}
-	if err := c.startFilled(ctx); err != nil {
+	if err := r.startFilled(ctx); err != nil {
 		return err
 	}
-	if err := c.bringSchemas(ctx); err != nil {
+	if err := r.bringSchemas(ctx); err != nil {
 		return err
 	}
-	f, others, err := c.readLogs(ctx, c.out)
+	f, others, err := r.readLogs(ctx, r.out)
 	if err != nil {
 		return err
 	}
-	if err := c.bringTopics(ctx, f); err != nil {
+	if err := r.bringTopics(ctx, f); err != nil {
 		return err
 	}
-	if c.alone {
-		others = c.otherBrokers()
+	if r.alone {
+		others = r.otherBrokers()
 	}
-	adopted, err := f.reconcile(ctx, c.Values, c.controller, len(others) > 0)
+	adopted, err := f.reconcile(ctx, r.Values, r.controller, len(others) > 0)
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(c.bringOffsets(ctx, f, len(others) > 0), c.settle(ctx)); err != nil {
+	if err := cmp.Or(r.bringOffsets(ctx, f, len(others) > 0), r.settle(ctx)); err != nil {
 		return err
 	}
-	if err := c.endRebuild(ctx, f, adopted, others, c.out); err != nil {
+	if err := r.endRebuild(ctx, f, adopted, others, r.out); err != nil {
 		return err
 	}
-	return c.report(f)
+	return r.report(f)
 }
 
 func (o Options) ownCluster(ctx context.Context, id string) (c catalog.Cluster, exists bool, err error) {

@@ -60,14 +60,14 @@ type Log struct {
 	Marks              []WriteTime `json:",omitempty"` // the oldest first
 }
 
-// WriteTime says when a record was written. All records after the last WriteTime came within MarkEvery.
+// WriteTime says when a record was written. All records after the last one came within WriteTimeEvery.
 type WriteTime struct {
 	At     Moment
 	Offset int64
 }
 
-// MarkEvery is the least time between two WriteTimes.
-const MarkEvery = 5 * time.Second
+// WriteTimeEvery is the least time between two WriteTimes.
+const WriteTimeEvery = 5 * time.Second
 
 // Act is something that a client does.
 type Act string

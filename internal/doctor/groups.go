@@ -195,7 +195,7 @@ func (l Log) waiting(offset int64, from Moment) (int64, Moment) {
 		}
 		return l.Stable - offset - 1, from // the last one can be a marker
 	}
-	written := l.Marks[len(l.Marks)-1].At + MarkEvery
+	written := l.Marks[len(l.Marks)-1].At + WriteTimeEvery
 	if i := slices.IndexFunc(l.Marks, func(m WriteTime) bool { return m.Offset >= offset }); i >= 0 {
 		written = l.Marks[i].At
 	}

@@ -31,8 +31,8 @@ func readCounter(ctx context.Context, s store.Store, id int32) (seenCounter, err
 	return seenCounter{number: number, void: err != nil, written: kvs[0].ModRevision, read: revision}, nil
 }
 
-// ResetMarks is for a store that node `id` has just filled. Any other broker that returns without being awaited then finds it old.
-func ResetMarks(ctx context.Context, s store.Store, id int32) error {
+// ResetCounters is for a store that node `id` has just filled. Any other broker that returns without being awaited then finds it old.
+func ResetCounters(ctx context.Context, s store.Store, id int32) error {
 	_, _, err := s.Txn(ctx, nil, []store.Op{store.DeletePrefix(countersPrefix)})
 	if err == nil {
 		_, _, err = s.Txn(ctx, nil, []store.Op{store.Put(counterKey(id), []byte(void))})

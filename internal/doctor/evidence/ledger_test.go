@@ -108,7 +108,7 @@ func steadyProduce(l *Ledger) func() {
 	c, in, b, now := l.Open(doctor.Client{ID: "shop"}, "L", ""), new(kmsg.ProduceRequest), make(batch.Batch, batch.HeaderSize), time.Now()
 	var written writetimes.Trail
 	produce := func() {
-		written.Add(now, doctor.MarkEvery, 0, 1)
+		written.Add(now, doctor.WriteTimeEvery, 0, 1)
 		c.Wrote(in, "orders", b, now)
 	}
 	for range habit {
