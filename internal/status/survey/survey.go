@@ -70,15 +70,7 @@ func Complete(ctx context.Context, a *admin.Client, h *admin.Health, dial Dial) 
 func reports(ctx context.Context, a *admin.Client, brokers []int32) (all map[int32]status.Report, gaps []error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	answers, errs := make([]status.Report, len(brokers)), make([]error, len(brokers))
-	var asking sync.WaitGroup
-	for i, id := range brokers {
-		asking.Go(func() {
-			send := func(in kmsg.Request) (kmsg.Response, error) { return admin.Ask[kmsg.Response](ctx, a, id, in) }
-			_, errs[i] = rpc.New(rpc.ReportHealth, 0, nil, nil).Do(send, &answers[i])
-		})
-	}
-	asking.Wait()
+	answers, errs := askEach[status.Report](ctx, a, brokers, rpc.ReportHealth)
 	all = make(map[int32]status.Report)
 	for i, err := range errs {
 		if err == nil {
@@ -88,6 +80,20 @@ func reports(ctx context.Context, a *admin.Client, brokers []int32) (all map[int
 		}
 	}
 	return all, gaps
+}
+
+// askEach sends an operation without arguments to all brokers at the same time. The results have the order of `brokers`.
+func askEach[T any](ctx context.Context, a *admin.Client, brokers []int32, op rpc.Op) (answers []T, errs []error) {
+	answers, errs = make([]T, len(brokers)), make([]error, len(brokers))
+	var asking sync.WaitGroup
+	for i, id := range brokers {
+		asking.Go(func() {
+			send := func(in kmsg.Request) (kmsg.Response, error) { return admin.Ask[kmsg.Response](ctx, a, id, in) }
+			_, errs[i] = rpc.New(op, 0, nil, nil).Do(send, &answers[i])
+		})
+	}
+	asking.Wait()
+	return answers, errs
 }
 
 // differing returns the brokers that never show the metadata of the reference: the active controller, or else the first broker. While both keep
