@@ -93,6 +93,8 @@ func describeControllers(d *Deps, out *kmsg.DescribeClusterResponse) {
 }
 
 // clusterBrokers lists the brokers that the sender of r can reach.
+//
+// Deviation: Kafka leaves out a fenced broker that lacks the listener. Then nobody sees one that has died before the listeners changed.
 func clusterBrokers(d *Deps, r *Request, image *metadata.Image, fenced bool) (out []kmsg.DescribeClusterResponseBroker) {
 	for _, b := range image.Brokers() {
 		if b.Fenced && !fenced {
@@ -101,7 +103,7 @@ func clusterBrokers(d *Deps, r *Request, image *metadata.Image, fenced bool) (ou
 		e, ok := endpoint(d, r, b)
 		if b.Awaited() { // it has no address, but the status must show it
 			e.Port = -1
-		} else if !ok {
+		} else if !ok && !b.Fenced {
 			continue
 		}
 		o := kmsg.NewDescribeClusterResponseBroker()

@@ -78,6 +78,23 @@ func TestDescribeCluster(t *testing.T) {
 	})
 }
 
+// A broker that has died before the listeners changed must stay in sight, or nobody can drain it.
+func TestDescribeClusterHasFencedBrokerWithoutTheListener(t *testing.T) {
+	f := newFixture(t)
+	for id, fenced := range map[int32]bool{2: true, 3: false} {
+		b := metadata.Broker{ID: id, Fenced: fenced, Endpoints: []metadata.Endpoint{{Listener: "OTHER", Host: "elsewhere", Port: 1}}}
+		if _, err := f.Controller.RegisterBroker(t.Context(), b); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := f.Partitions.Await(t.Context(), f.Controller.Image().Revision()); err != nil {
+		t.Fatal(err)
+	}
+	r := kmsg.NewPtrDescribeClusterRequest()
+	r.Version, r.EndpointType, r.IncludeFencedBrokers = 2, brokerEndpoint, true
+	equal(t, "brokers", clusterIn(ask[*kmsg.DescribeClusterResponse](f, r)), "controller 1, 1 here:9092 rack null fenced false, 2 :0 rack null fenced true")
+}
+
 // TestDescribeControllers sends DescribeCluster to the controller listener.
 func TestDescribeControllers(t *testing.T) {
 	f := newFixture(t)
