@@ -29,6 +29,9 @@ func following(t *testing.T, end *atomic.Int64, before func() error) *Copy[*atom
 	if results, _ := c.CreateTopics(t.Context(), []controller.NewTopic{{Name: metadata.SchemasTopic, Partitions: 1, ReplicationFactor: 1}}, false); results[0].Err != nil {
 		t.Fatal(results[0].Err)
 	}
+	if _, err := c.Sync(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	j := New(Options{NodeID: 2, Controller: c, Alone: func() bool { return false }, Fetch: func(_ context.Context, _ int32, r Request) (Page, error) {
 		page := Page{Anew: r.From.Term != r.Term, Next: Position{Term: r.Term, Offset: r.From.Offset}}
 		err := before()
