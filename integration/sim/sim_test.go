@@ -141,6 +141,7 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 		"retention passes an epoch that was given up":    {Seed: 247476079003764, Tiered: true},
 		"a follower learns the first pointer late":       {Seed: 147868008358238, Tiered: true},
 		"the tier is off, and has no pointer":            {Seed: 147868008362195, Tiered: true},
+		"proofs return while the store refuses lists":    {Seed: 229553355546294, Tiered: true},
 		"both epochs repeat after a roll-back":           {Seed: 1001609, Tiered: true, Only: oldMetadata},
 	} {
 		if err := Run(o); err != nil {

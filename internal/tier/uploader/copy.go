@@ -56,6 +56,9 @@ func (w *epochWorker) step(ctx context.Context) (more bool, err error) {
 		w.adopted.Store(true)
 		w.inherited = v.LogEnd
 	}
+	if err := w.confirm(ctx, v.at); err != nil {
+		return false, err
+	}
 	to := v.policy.uploadTo(v, w.note(v), v.now.Sub(w.uploadedAt) >= w.o.Interval)
 	if v.policy.uploads() && !v.policy.holdsBack() {
 		to = max(to, min(w.inherited, v.LastStable))

@@ -69,20 +69,34 @@ func (w *epochWorker) trim(ctx context.Context) error {
 	return w.noteCold(ctx, v, start)
 }
 
-// shared reports whether each broker that can lead the partition would find its uploads. After a time without all proofs, Copy must first
-// compare the pointer with the bucket again: the brokers may have agreed on a store that lacks the uploads of this epoch.
-func (w *epochWorker) shared() bool {
+// proved reports whether each broker that can lead the partition has proved that it reads the cluster's store.
+func (w *epochWorker) proved() bool {
 	image := w.o.Controller.Image()
 	topic, ok := image.TopicByID(w.p.TopicID())
-	if !ok || int(w.p.ID()) >= len(topic.Partitions) || len(image.TierUnproved(topic.Partitions[w.p.ID()].Replicas)) > 0 {
-		w.unproved.Store(true)
-		return false
+	return ok && int(w.p.ID()) < len(topic.Partitions) && len(image.TierUnproved(topic.Partitions[w.p.ID()].Replicas)) == 0
+}
+
+// shared reports whether these brokers would find the partition's uploads.
+func (w *epochWorker) shared() bool {
+	if !w.proved() {
+		w.lapses.Add(1)
 	}
-	if w.unproved.Load() {
-		w.adopted.Store(false)
-		w.unproved.Store(false)
+	return w.lapses.Load() == w.confirmed.Load()
+}
+
+// confirm looks for the pointer's manifest after a time without all proofs: the brokers may have agreed on a store that lacks it.
+func (w *epochWorker) confirm(ctx context.Context, at tier.Pointer) error {
+	lapses := w.lapses.Load()
+	if lapses == w.confirmed.Load() || !w.proved() {
+		return nil
 	}
-	return w.adopted.Load()
+	if at.HasRecords() {
+		if _, err := w.folder.Manifest(ctx, w.o.Bucket, at.Stamp); err != nil {
+			return w.lost(at, err)
+		}
+	}
+	w.confirmed.Store(lapses)
+	return nil
 }
 
 // noteCold records the times of the records that have left the disk.

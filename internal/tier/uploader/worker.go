@@ -15,13 +15,14 @@ import (
 // epochWorker does the work for one partition during one leader epoch.
 type epochWorker struct {
 	*Uploader
-	p        *replica.Partition
-	epoch    int32
-	cluster  string
-	folder   tier.Folder
-	adopted  atomic.Bool               // the bucket has no newer records than the pointer
-	unproved atomic.Bool               // a replica has lacked its proof since `adopted` was set
-	rest     atomic.Pointer[tier.Span] // the part of a segment after the pointer; to measure it wakes the log
+	p       *replica.Partition
+	epoch   int32
+	cluster string
+	folder  tier.Folder
+	adopted atomic.Bool               // the bucket has no newer records than the pointer
+	rest    atomic.Pointer[tier.Span] // the part of a segment after the pointer; to measure it wakes the log
+	// lapses counts the looks that have missed a proof, and confirmed those after which the manifest was found.
+	lapses, confirmed atomic.Int64
 
 	// Only Copy uses these.
 	uploadedAt time.Time
