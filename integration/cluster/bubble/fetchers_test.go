@@ -56,7 +56,13 @@ func TestNumberOfFetchers(t *testing.T) {
 		c, counter := newNodes(t, "num.replica.fetchers=2"), new(fetchCounter)
 		c.node[0].filter = func(n network.Network) network.Network { counter.Network = n; return counter }
 		c.StartAll()
-		c.CreateTopic(c.Admin, topic, partitions)
+		// Each broker leads a run of partitions. With random places, a fetcher can be left without one.
+		replicas := make([][]int32, partitions)
+		for i := range replicas {
+			first := int32(3 * i / partitions)
+			replicas[i] = []int32{1 + first, 1 + (first+1)%3, 1 + (first+2)%3}
+		}
+		c.CreateTopicOn(c.Admin, topic, replicas...)
 		c.AwaitInSync(c.Admin, topic)
 		for i, n := range []int32{2, 3, 1} {
 			if i > 0 {
