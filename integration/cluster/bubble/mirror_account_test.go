@@ -318,7 +318,7 @@ func TestMirrorStatusOfAHealthyMirrorSucceedsAtOnce(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := startGuardedPair(t, 1)
 		p.src.addACLs("node1 read,describe-configs topic:orders", "node1 describe group:* cluster")
-		p.faults.answer(func(kmsg.Response) { wait.Pass(50 * time.Millisecond) })
+		p.faults.answer(func(kmsg.Response) { <-time.After(50 * time.Millisecond) }) // only one goroutine may be in wait.Pass
 		p.create(p.of())
 		p.shell("mirror status old --wait", call.Incomplete, "^UNKNOWN +prices")
 		p.src.addACLs(mirrorRights()...)
