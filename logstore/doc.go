@@ -42,6 +42,7 @@
 //	  *.deleted, *.tmp                       left by a deletion or an atomic replacement; removed when the log opens
 //	  *.cleaned, *.swap                      new segments made by compaction; see swap.go
 //	  *.stray                                files that do not belong to the log; see folder.go
+//	  <end offset>.cut                       empty; marks a stray that has what a truncation has removed; see keep.go
 //
 // The offset index gets one entry for about every index.interval.bytes of batches. A .log may have preallocated blocks
 // after its end. The file length never includes them. The larger the file is, the more blocks are preallocated.

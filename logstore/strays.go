@@ -10,7 +10,7 @@ import (
 	"blumfeld/protocol/batch"
 )
 
-// Stray is a log that MarkStray or CloseAsStray has kept.
+// Stray is a log that MarkStray or CloseAsStray has kept, or the end of a log from KeepAsStray.
 type Stray struct {
 	Folder    string
 	Topic     string // the folder has only the beginning of a very long name
@@ -18,6 +18,7 @@ type Stray struct {
 	TopicID   [16]byte // zero: unknown
 	History   int64
 	Bytes     int64 // of the segments that can be read
+	Cut       bool  // it is from KeepAsStray
 }
 
 // Strays returns the stray logs, sorted by folder.
@@ -36,6 +37,7 @@ func (d *Dir) Strays() (strays []Stray, err error) {
 		s.TopicID, _ = readPartitionMetadata(d.fs, path.Join(d.path, e.Name, partitionMetadataFile))
 		s.History, _ = d.readHistory(d.file(e.Name))
 		files, _ := d.fs.ReadDir(d.file(e.Name))
+		_, s.Cut = cutEnd(files)
 		for _, f := range files {
 			if strings.HasSuffix(f.Name, logSuffix) {
 				info, _ := d.fs.Stat(path.Join(d.path, e.Name, f.Name))

@@ -185,7 +185,7 @@ func (r *repair) obstacle(now metadata.PartitionState) stage {
 	strays, _ := r.log.Dir().Strays() // a directory that cannot be read will fail the rename too
 	if len(slices.DeleteFunc(strays, func(s logstore.Stray) bool {
 		return s.TopicID != r.log.TopicID() || s.Partition != r.log.Partition() ||
-			s.History != now.History
+			s.History != now.History || s.Cut // a truncation says nothing about the disk
 	})) >= maxStrays {
 		return tooOften
 	}

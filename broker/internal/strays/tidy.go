@@ -36,7 +36,7 @@ func (m *Manager) Tidy(ctx context.Context, start *metadata.Image) {
 	open, _ := m.find() // the status shows the error
 	open = slices.DeleteFunc(open, func(s stray) bool {
 		p, ok := stateOf(start, s)
-		return !ok || slices.Contains(p.Replicas, m.NodeID)
+		return !ok || s.Cut || slices.Contains(p.Replicas, m.NodeID)
 	})
 	for {
 		open = slices.DeleteFunc(open, func(s stray) bool {
