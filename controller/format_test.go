@@ -104,7 +104,7 @@ func TestFormatIsThatOfTheOldestNode(t *testing.T) {
 		m.startFormat4(order[0])
 		m.wantFormat(metadata.Format4, "it has gone back")
 		m.startNew(order[0], nil)
-		m.wantFormat(metadata.Format5, "all nodes are new")
+		m.wantFormat(metadata.NewestFormat, "all nodes are new")
 	}
 }
 

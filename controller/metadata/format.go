@@ -23,8 +23,10 @@ const (
 	Format4 int16 = 4
 	// Format5: only the manifest of a log directory says which logs it has, and what they have lost.
 	Format5 int16 = 5
+	// Format6: each log has a lineage, and replicas compare it instead of their leader epochs.
+	Format6 int16 = 6
 
-	NewestFormat = Format5
+	NewestFormat = Format6
 )
 
 // errFormat is returned for a store with a level that this program cannot read.
