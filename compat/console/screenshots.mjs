@@ -23,8 +23,7 @@ const acts = {
 export async function screenshots(suite) {
   // The pages show the address of the broker. So use the default address, which readers know from the documentation.
   const port = await suite.startBroker('--listeners=PLAINTEXT://localhost:9092')
-  await openShop(suite, port)
-  await letCustomersIn(suite, port)
+  await letCustomersIn(suite, port, await openShop(suite, port))
   const tab = await suite.openTab(port, { viewport: size })
   const pages = await follow(tab, first)
   pages.set('trace', 'trace') // not paused, so that the page shows requests

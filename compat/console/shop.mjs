@@ -10,6 +10,7 @@ const { Kafka } = load('kafkajs') // @platformatic/kafka cannot write to interna
 
 const minute = 60_000
 const opened = Date.now()
+const nextOrder = 88121 // the number of the first order after that
 
 const people = [
   ['Fritz B.', 'Praha'], ['M. Samsa', 'Praha'], ['K.', 'Brno'], ['Frieda', 'Wien'], ['Olga', 'Plzeň'], ['Karl R.', 'Hamburg'],
@@ -26,12 +27,12 @@ function numbers() {
   }
 }
 
-function* orders(count) {
+function* orders(count, first = nextOrder - count) {
   const any = numbers()
   for (let i = 0; i < count; i++) {
     const [name, city] = people[any(people.length)]
     const items = Array.from({ length: 1 + any(3) }, () => ({ product: products[any(products.length)], count: 1 + any(4) }))
-    const id = `o-${88121 - count + i}`
+    const id = `o-${first + i}`
     yield {
       key: id,
       value: JSON.stringify({ id, customer: { name, city }, total: (100 + any(9000)) / 100, items }),
@@ -40,10 +41,10 @@ function* orders(count) {
   }
 }
 
-function* payments(count) {
+function* payments(count, first = nextOrder - count) {
   const any = numbers()
   for (let i = 0; i < count; i++) {
-    const order = `o-${88121 - count + i}`
+    const order = `o-${first + i}`
     yield { key: order, value: JSON.stringify({ order, state: any(9) > 0 ? 'paid' : 'refused', amount: (100 + any(9000)) / 100 }) }
   }
 }
@@ -63,7 +64,7 @@ function* failedOrders(count) {
 
 function* labels(count) {
   const any = numbers()
-  for (let i = 0; i < count; i++) yield { key: `o-${88121 - i}`, value: Buffer.from(Array.from({ length: 300 }, () => any(256))) }
+  for (let i = 0; i < count; i++) yield { key: `o-${nextOrder - i}`, value: Buffer.from(Array.from({ length: 300 }, () => any(256))) }
 }
 
 const topics = [
@@ -81,11 +82,12 @@ const groups = [
   { group: 'nightly-report', members: 0, lag: { payments: [120, 131, 118] }, growing: 55 },
 ]
 
-// Opens the shop on the broker with this port. The members of the groups leave at the end of the suite.
+// Opens the shop on the broker with this port. The members of the groups leave at the end of the suite. Returns one member of each
+// group that has any, with the group's offsets.
 export async function openShop(suite, port) {
   const base = { ...patient, clientId: 'shop', bootstrapBrokers: [`127.0.0.1:${port}`] }
   const admin = new Admin(base)
-  const producer = new Producer({ ...base, serializers: { ...stringSerializers, value: data => Buffer.from(data) } })
+  const producer = new Producer({ ...base, idempotent: true, serializers: { ...stringSerializers, value: data => Buffer.from(data) } })
   const written = []
   for (const { topic, partitions, records, everyMs, configs = {} } of topics) {
     await admin.createTopics({
@@ -103,18 +105,22 @@ export async function openShop(suite, port) {
   // Returns how many records the partition had at the given time.
   const end = (topic, partition, time) => written.filter(m => m.topic === topic && m.partition === partition && m.timestamp <= time).length
   await writePastCommits(base, admin, end)
+  const workers = []
   for (const { group, members, lag } of groups) {
-    await admin.alterConsumerGroupOffsets({
-      groupId: group,
-      topics: Object.entries(lag).map(([name, lags]) => ({
-        name, partitionOffsets: lags.map((records, partition) => ({ partition, offset: BigInt(end(name, partition, opened) - records) })),
-      })),
-    })
-    for (let n = 1; n <= members; n++) await join(suite, admin, { ...base, clientId: `${group}-${n}`, groupId: group }, Object.keys(lag), n)
+    const committed = Object.entries(lag).map(([name, lags]) => ({
+      name, partitionOffsets: lags.map((records, partition) => ({ partition, offset: BigInt(end(name, partition, opened) - records) })),
+    }))
+    await admin.alterConsumerGroupOffsets({ groupId: group, topics: committed })
+    const offsets = committed.flatMap(({ name, partitionOffsets }) => partitionOffsets.map(at => ({ ...at, topic: name, leaderEpoch: -1 })))
+    for (let n = 1; n <= members; n++) {
+      const member = await join(suite, admin, { ...base, clientId: `${group}-${n}`, groupId: group }, Object.keys(lag), n)
+      if (n === members) workers.push({ member, offsets })
+    }
   }
   await openAccounts(admin, port)
   await producer.close()
   await admin.close()
+  return workers
 }
 
 // Registers an Avro schema. `more` has other fields of the request.
@@ -167,18 +173,34 @@ async function writePastCommits(base, admin, end) {
   await producer.disconnect()
 }
 
-// Lets customers look at pages of the shop until the end of the suite. The group `live-map` reads their records.
-export async function letCustomersIn(suite, port) {
+// Lets customers look at pages, order and pay until the end of the suite. The group `live-map` reads the page views. The workers of
+// `openShop` advance as fast as their topics, so they keep their lag, and the doctor does not take them for stuck.
+export async function letCustomersIn(suite, port, workers) {
   const base = { ...patient, clientId: 'web', bootstrapBrokers: [`127.0.0.1:${port}`] }
   const reader = new Consumer({ ...base, clientId: 'live-map', groupId: 'live-map' })
   const stream = await reader.consume({ topics: ['page-views'], mode: 'latest' })
   stream.resume()
-  const producer = new Producer({ ...base, serializers: stringSerializers })
+  const producer = new Producer({ ...base, idempotent: true, serializers: stringSerializers })
+  const sales = { orders: orders(Infinity, nextOrder), payments: payments(Infinity, nextOrder) }
+  const sell = async () => {
+    for (const { topic, partitions } of topics.filter(({ topic }) => topic in sales)) {
+      await producer.send({ messages: Array.from({ length: partitions }, (_, partition) => ({ ...sales[topic].next().value, topic, partition })) })
+    }
+    for (const { member, offsets } of workers) {
+      for (const at of offsets) at.offset++
+      await member.commit({ offsets })
+    }
+  }
   let open = true
+  let sold = 0
   const written = (async () => {
     for (let n = 0; open; n++) {
       const count = Math.round(200 + 120 * Math.sin(n / 9))
       await producer.send({ messages: [...pageViews(count)].map((view, i) => ({ ...view, topic: 'page-views', partition: i % 12 })) })
+      if (Date.now() - sold >= 8000) {
+        sold = Date.now()
+        await sell()
+      }
       await sleep(200)
     }
   })()
@@ -191,7 +213,7 @@ export async function letCustomersIn(suite, port) {
   })
 }
 
-// Starts a member of a group, and waits until the group has n members. The member reads no record and commits no offset.
+// Starts a member of a group, and returns it when the group has n members. By itself, it reads no record and commits no offset.
 export async function join(suite, admin, options, topics, n) {
   const consumer = new Consumer({ ...options, sessionTimeout: 60_000, heartbeatInterval: 100 })
   suite.later(() => {
@@ -204,4 +226,5 @@ export async function join(suite, admin, options, topics, n) {
     const group = (await admin.describeGroups({ groups: [options.groupId] })).get(options.groupId)
     return group.state === 'Stable' && group.members.size === n
   }, `${options.groupId} has ${n} members`)
+  return consumer
 }
