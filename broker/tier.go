@@ -13,6 +13,7 @@ import (
 	"blumfeld/broker/throttle"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/lib/backoff"
+	"blumfeld/internal/tier/identity"
 	"blumfeld/internal/tier/snapshots"
 	"blumfeld/internal/tier/uploader"
 )
@@ -51,6 +52,7 @@ func (n *node) addTier(deps *api.Deps, live *settings.Live) {
 
 // stopUploads gives the bucket what it lacks when the broker is told to stop. Its zero value does nothing.
 type stopUploads struct {
+	prover    *identity.Prover
 	uploader  *uploader.Uploader
 	snapshots *snapshots.Manager
 	left      time.Duration // of blumfeld.tier.stop.ms
@@ -59,7 +61,7 @@ type stopUploads struct {
 // prepareStopUploads is for a node that has started, and stops at its user's wish. After a failure its records prove nothing.
 func (n *node) prepareStopUploads() {
 	if n.snapshots != nil && !config.TierReadOnly.Of(n.Values) {
-		n.lastUploads = stopUploads{n.uploader, n.snapshots, config.Millis(config.TierStopMs.Of(n.Values))}
+		n.lastUploads = stopUploads{n.prover, n.uploader, n.snapshots, config.Millis(config.TierStopMs.Of(n.Values))}
 	}
 }
 
@@ -111,6 +113,9 @@ func (u *stopUploads) flush(limit time.Duration) error {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
+	if u.prover.Err() != nil { // it would refuse the writes, although the store can be back
+		u.prover.Refresh(ctx, limit/2)
+	}
 	var both errgroup.Group
 	both.Go(func() error { return u.uploader.Flush(ctx) })
 	both.Go(func() error { return u.snapshots.Flush(ctx) })

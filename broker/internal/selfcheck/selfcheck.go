@@ -32,12 +32,17 @@ type Broker struct {
 	Values     func(*metadata.Image) config.Values
 	// Unreached returns those of some brokers that do not answer this one. It can take a second.
 	Unreached func(context.Context, []int32) []int32
+	// Refresh renews what the checks know. It can take half a second, and can be nil.
+	Refresh func(context.Context)
 	// Checks add the findings of further parts. They must not wait for a disk or the network.
 	Checks []func(*status.Verdict, Sees)
 }
 
 // Serve is the handler of rpc.ReportHealth.
 func (b *Broker) Serve(ctx context.Context, _ rpc.Call, rights rpc.Rights) (any, []byte, error) {
+	if b.Refresh != nil {
+		b.Refresh(ctx)
+	}
 	r := b.report(func(topic string) bool { return rights.May(acl.Describe, acl.Topic(topic)) })
 	if r.Controller >= 0 && r.Reason == "" { // otherwise the cause is known, and dead brokers may not be fenced
 		b.checkLinks(ctx, &r)

@@ -25,7 +25,10 @@ import (
 // tierPatience is how long uploads may fail or be late until this is a problem. Each store has short outages.
 const tierPatience = 30 * time.Second
 
-const garbageStays = "Needless objects stay meanwhile."
+const (
+	garbageStays = "Needless objects stay meanwhile."
+	storeUseless = "New records stay on the disk meanwhile, and reads of old ones can fail."
+)
 
 // Tier tells how the tiered storage of a broker is doing. The errors of the store are in the remedies, which need Describe on the cluster.
 type Tier struct {
@@ -59,6 +62,9 @@ func (t Tier) Describe(_ context.Context, c rpc.Call, rights rpc.Rights) (any, [
 	return out, nil, nil
 }
 
+// Refresh is Broker.Refresh.
+func (t Tier) Refresh(ctx context.Context) { t.Prover.Refresh(ctx, 500*time.Millisecond) }
+
 // AddFindings is an element of Broker.Checks.
 func (t Tier) AddFindings(v *status.Verdict, sees Sees) {
 	image := t.Image()
@@ -79,6 +85,9 @@ func (t Tier) AddFindings(v *status.Verdict, sees Sees) {
 		failures{t.me(), s.Err, s.Failing}.report(v, "deletions in the bucket fail on", garbageStays)
 	} else if s.Err != nil {
 		failures{t.me(), s.Err, s.Failing}.report(v, "snapshots or deletions in the bucket fail on", "A recovery would get old metadata and offsets.")
+	}
+	if err := t.Prover.Err(); err != nil && !errors.Is(err, tier.ErrReadOnly) && !v.Problems.Has("tier_failing") { // an idle broker sends nothing else
+		failures{t.me(), err, t.Prover.Failing()}.report(v, "the check of the store fails on", storeUseless)
 	}
 	checkOwner(v, s.TakenOver)
 	noteUnknown(v, s.Unknown)

@@ -2,12 +2,14 @@ package selfcheck
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
 	"blumfeld/broker/config"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/bucket"
 	"blumfeld/internal/status"
 	"blumfeld/internal/tier/identity"
 )
@@ -25,7 +27,7 @@ func (t Tier) tieredTopics(image *metadata.Image, sees Sees) bool {
 // checkStore reports whether this broker has a store that can be the cluster's.
 func (t Tier) checkStore(v *status.Verdict, image *metadata.Image, sees Sees) bool {
 	const effect = "It uploads nothing, gets no new tiered replica, and leads one only if no other broker can. Its partitions keep all records on the disks. "
-	switch lacks := image.LacksTier(t.Node); {
+	switch lacks, err := image.LacksTier(t.Node), t.Prover.Err(); {
 	case config.Tier.Of(t.Values) == "":
 		list := &v.Notes // the user may be giving the store up, one broker after the other
 		if t.tieredTopics(image, sees) {
@@ -39,7 +41,10 @@ func (t Tier) checkStore(v *status.Verdict, image *metadata.Image, sees Sees) bo
 		sharing := image.Brokers()[slices.IndexFunc(image.Brokers(), func(b metadata.Broker) bool { return image.SharesTier(b.ID) })]
 		v.Problems.Add("tier_differs", "the cluster's tiered storage is not read by", t.me(), fmt.Sprintf("The error is: %v. %s"+
 			"Give it the store of broker %d, and not a copy: a folder must be the same shared folder on all machines.",
-			cmp.Or(t.Prover.Err(), identity.ErrOtherStore), effect, sharing.ID), status.Restart(t.Node))
+			cmp.Or(err, identity.ErrOtherStore), effect, sharing.ID), status.Restart(t.Node))
+		return false
+	case errors.Is(err, bucket.ErrNoStore): // unlike an outage, this does not pass by itself
+		failures{t.me(), err, tierPatience}.report(v, "the store is missing on", storeUseless)
 		return false
 	}
 	return true

@@ -24,6 +24,7 @@ import (
 	"blumfeld/cli/terminal"
 	"blumfeld/integration/rawclient"
 	"blumfeld/integration/wait"
+	"blumfeld/internal/bucket"
 	"blumfeld/internal/bucket/buckettest"
 	"blumfeld/internal/status"
 	"blumfeld/internal/tier"
@@ -375,4 +376,24 @@ func TestFullDisksEmptyWhenTheStoreIsBack(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestStatusLooksAtTheStore(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := singleArchive(t, "", "remote.log.manager.task.interval.ms=3600000", "blumfeld.tier.upload.ms=3600000")
+		wait.Pass(time.Minute)
+		c.store.Before(buckettest.Fail(bucket.ErrNoStore))
+		if out, code := c.try("cluster status"); code == 0 || !strings.Contains(out, bucket.ErrNoStore.Error()) {
+			t.Fatalf("exit %d without a store: %s", code, out)
+		}
+		c.store.Before(nil)
+		c.do("cluster status", "Everything is well")
+
+		c.store.Before(buckettest.Fail(errStoreDown)) // nothing else needs the store for an hour
+		c.do("cluster status", errStoreDown.Error())
+		wait.Pass(30 * time.Second)
+		if out, code := c.try("cluster status"); code == 0 {
+			t.Fatalf("a lasting outage is no problem: %s", out)
+		}
+	})
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"blumfeld/integration/wait"
+	"blumfeld/internal/bucket"
 	"blumfeld/internal/bucket/buckettest"
 )
 
@@ -154,6 +156,30 @@ func TestHangingStoreDelaysStopOnlyByTheBound(t *testing.T) {
 				h.objects.Before(nil)
 				h.run(0)
 				h.check()
+			})
+		})
+	}
+}
+
+// The brokers have lost their proofs, and would not look at the store again before they stop.
+func TestCleanStopRightAfterTheStoreHasReturned(t *testing.T) {
+	for _, all := range [][]int{{0}, {0, 1, 2}} {
+		t.Run(fmt.Sprint(all), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				old := idleHeir(newJoinable(t), len(all))
+				old.objects.Before(buckettest.Fail(bucket.ErrNoStore))
+				old.write("", "kept", 0, 1, 2)
+				old.write("", "sole", 0, 1, 2)
+				old.commit("kept", 1)
+				wait.Pass(70 * time.Second)
+				old.objects.Before(nil)
+				old.stopTogether(all...)
+
+				h := old.next()
+				h.recover("", true)
+				h.begin(1)
+				h.check()
+				h.wantOffset("kept", 1)
 			})
 		})
 	}

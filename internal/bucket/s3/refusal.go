@@ -65,6 +65,8 @@ func retryAfter(h http.Header) time.Duration {
 
 func (r *refusal) is(codes ...string) bool { return slices.Contains(codes, r.Code) }
 
+func (r *refusal) Is(target error) bool { return target == bucket.ErrNoStore && r.is("NoSuchBucket") }
+
 func (r *refusal) movesFrom(region string) bool {
 	return (r.status/100 == 3 || r.status == http.StatusBadRequest) && r.Region != region && isRegion(r.Region)
 }

@@ -191,7 +191,10 @@ func TestAnswers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inSite(t, func(t *testing.T, s *site) {
 				s.serve(c.answer)
-				s.expect(c.call(s), c.want)
+				err := c.call(s)
+				if s.expect(err, c.want); errors.Is(err, bucket.ErrNoStore) != (name == "no bucket") {
+					t.Errorf("only a missing bucket is a missing store: %v", err)
+				}
 				if n := s.requests.Load(); n != c.requests {
 					t.Errorf("%d requests, want %d", n, c.requests)
 				}

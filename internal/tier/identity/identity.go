@@ -44,16 +44,18 @@ type Prover struct {
 	o Options
 	runner
 
-	mu      sync.Mutex
-	wanted  bool          // a write has asked for the proof
-	looked  bool          // this process has tried to read the identity, or has written it
-	err     error         // of the last step
-	stepped chan struct{} // closed by the next step
+	mu       sync.Mutex
+	wanted   bool          // a write has asked for the proof
+	looked   bool          // this process has tried to read the identity, or has written it
+	err      error         // of the last step
+	stepped  chan struct{} // closed by the next step
+	fresh    chan struct{} // closed by the next step that has not begun yet
+	failedAt time.Time     // since then all steps have failed
 }
 
 // New returns a prover, which does nothing until [Prover.Apply] or [Prover.Step].
 func New(o Options) *Prover {
-	return &Prover{o: o, runner: runner{poked: make(chan struct{}, 1)}, stepped: make(chan struct{})}
+	return &Prover{o: o, runner: runner{poked: make(chan struct{}, 1)}, stepped: make(chan struct{}), fresh: make(chan struct{})}
 }
 
 // ErrOtherStore means that the store works, but is not the cluster's.
@@ -61,9 +63,17 @@ var ErrOtherStore = errors.New("the store of this broker lacks what the cluster 
 
 // Step reads the identity, tells the cluster the result, and writes a new object if one is needed. Calls must not overlap.
 func (p *Prover) Step(ctx context.Context) error {
+	p.mu.Lock()
+	defer close(p.fresh)
+	p.fresh = make(chan struct{})
+	p.mu.Unlock()
+
 	looked, err := p.step(ctx)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.err == nil || errors.Is(p.err, tier.ErrReadOnly) {
+		p.failedAt = p.o.Now()
+	}
 	p.looked, p.err = p.looked || looked, err
 	close(p.stepped)
 	p.stepped = make(chan struct{})
@@ -75,6 +85,13 @@ func (p *Prover) Err() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.err
+}
+
+// Failing returns for how long all steps have failed, if Err is not nil.
+func (p *Prover) Failing() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.o.Now().Sub(p.failedAt)
 }
 
 func (p *Prover) step(ctx context.Context) (looked bool, err error) {
@@ -101,7 +118,7 @@ func (p *Prover) step(ctx context.Context) (looked bool, err error) {
 		}
 	}
 	switch {
-	case sight == tier.Unread || p.o.Address == "":
+	case sight == tier.Unread || errors.Is(readErr, bucket.ErrNoStore) || p.o.Address == "":
 	case proof.Standing == tier.Shares:
 		if anyBroker(image, func(_ metadata.Broker, of tier.Proof) bool {
 			return of.Standing == tier.Asking && of.Asked == id.Object

@@ -45,6 +45,22 @@ func (p *Prover) poke() {
 	}
 }
 
+// Refresh looks at the store now, and waits for the result at most as long as `limit`. Callers at the same time share one look.
+func (p *Prover) Refresh(ctx context.Context, limit time.Duration) {
+	if p.o.Address == "" {
+		return
+	}
+	p.mu.Lock()
+	fresh := p.fresh
+	p.mu.Unlock()
+	p.poke()
+	select {
+	case <-fresh:
+	case <-time.After(limit):
+	case <-ctx.Done():
+	}
+}
+
 // Stop ends all work and waits for it. Apply must not be called any more.
 func (p *Prover) Stop() {
 	if p.stop != nil {
