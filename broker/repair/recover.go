@@ -38,7 +38,7 @@ func (o Options) rebuild(ctx context.Context, file *metadata.Image, out io.Write
 	if err := n.checkDirs(file); err != nil {
 		return err
 	}
-	restore, err := n.findCluster(ctx, file, out)
+	restore, err := n.restoreOptions(out).Find(ctx, cmp.Or(n.dirs.ClusterID(), n.dirs.Inventory.Owner()), file)
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (o Options) rebuild(ctx context.Context, file *metadata.Image, out io.Write
 		return err
 	}
 	if restore != nil {
-		return restore.rebuild(ctx, fill)
+		return n.rebuildWithBucket(ctx, restore, file != nil, func() error { return fill(ctx, n) })
 	}
 	if err := fill(ctx, n); err != nil {
 		return err
@@ -287,6 +287,13 @@ func (f *findings) chooseTopics(ctx context.Context, c *controller.Controller, o
 		chosen[ref.Name] = true
 	}
 	return nil
+}
+
+// dropTopic removes a topic from the metadata. No user has asked for this, so its objects stay.
+func dropTopic(ctx context.Context, c *controller.Controller, t *metadata.Topic) error {
+	results, rev := c.DeleteTopics(ctx, []controller.TopicRef{{ID: t.ID}})
+	_, err := c.WaitRevision(ctx, rev)
+	return errors.Join(err, results[0].Err, c.ForgetTierDeletions(ctx, t.TierDeletions(0)))
 }
 
 // reconcile adjusts the metadata to the logs. It returns the names of the topics that it created.

@@ -42,7 +42,7 @@ func TakeOver(ctx context.Context, o Options, out io.Writer) (done bool, err err
 	} else if own.image == nil { // a rebuild was interrupted
 		return false, nil
 	}
-	c, exists, err := o.ownCluster(ctx, own.image.ClusterID())
+	c, exists, err := newStopped(o).restoreOptions(out).OwnCluster(ctx, own.image.ClusterID())
 	if !exists || err != nil {
 		return false, cmp.Or(err, fmt.Errorf("this node belongs to cluster %s, of which the bucket has nothing: check --tier, "+
 			"or give a new machine an empty directory with --log-dirs", c.ID))

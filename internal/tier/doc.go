@@ -32,6 +32,7 @@
 //   - identity: a broker's proof that its store is the cluster's.
 //   - catalog: the owners, snapshots and topics in a bucket, and the objects of deleted topics.
 //   - snapshots: what the snapshots of a cluster contain, and when they are uploaded.
+//   - restore: what comes back from a bucket when the metadata is rebuilt.
 //
 // # Where it meets the rest
 //
@@ -42,7 +43,7 @@
 //   - broker/replica/tier.go makes a log continue the pointer.
 //   - logstore/tier.go gives the uploader a log's extents, producers and aborted transactions.
 //   - controller/tier*.go stores pointers (MoveTier) and proofs (ProveTier), and keeps the list of deleted topics.
-//   - broker/repair/tier*.go and take_over.go bring a cluster back from its bucket.
+//   - broker/repair/tier.go calls the steps of a restore, and implements restore.Node. take_over.go changes only the owner.
 //   - broker/internal/selfcheck/tier*.go and broker/metrics/tier.go report the state.
 //   - internal/bucket is the store.
 package tier

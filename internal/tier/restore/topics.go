@@ -1,4 +1,4 @@
-package repair
+package restore
 
 import (
 	"cmp"
@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/broker/config"
-	"blumfeld/broker/internal/rollback"
 	"blumfeld/broker/settings"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
@@ -22,23 +21,22 @@ import (
 	"blumfeld/logstore"
 )
 
+// Logs are the facts from the node's own logs.
+type Logs struct {
+	Epochs    map[controller.TopicRef][]int32 // the next leader epoch for each partition; 0 if it has no log
+	Histories map[controller.TopicRef]map[int32]int64
+}
+
 func refOf(t *metadata.Topic) controller.TopicRef { return controller.TopicRef{Name: t.Name, ID: t.ID} }
 
 // hasRecords reports whether a log of the topic has ever had a leader. An interrupted run leaves logs that have not.
-func (f *findings) hasRecords(t *metadata.Topic) bool {
-	return slices.ContainsFunc(f.epochs[refOf(t)], func(next int32) bool { return next > 0 })
-}
-
-// dropTopic removes a topic from the metadata. No user has asked for this, so its objects stay.
-func dropTopic(ctx context.Context, c *controller.Controller, t *metadata.Topic) error {
-	results, rev := c.DeleteTopics(ctx, []controller.TopicRef{{ID: t.ID}})
-	_, err := c.WaitRevision(ctx, rev)
-	return errors.Join(err, results[0].Err, c.ForgetTierDeletions(ctx, t.TierDeletions(0)))
+func (f Logs) hasRecords(t *metadata.Topic) bool {
+	return slices.ContainsFunc(f.Epochs[refOf(t)], func(next int32) bool { return next > 0 })
 }
 
 // lastSeen returns the latest time at which a topic is known to have existed.
-func (r *tierRestore) lastSeen(id [16]byte) (ms int64) {
-	if _, ok := r.saved.image.TopicByID(id); ok {
+func (r *Restore) lastSeen(id [16]byte) (ms int64) {
+	if _, ok := r.saved.Image.TopicByID(id); ok {
 		ms = r.snapshot.Time
 	}
 	for _, p := range r.topics[id].Partitions {
@@ -47,16 +45,16 @@ func (r *tierRestore) lastSeen(id [16]byte) (ms int64) {
 	return ms
 }
 
-// bringTopics makes the topics of the metadata those of the bucket. As in chooseTopics, one that has logs here always stays.
-func (r *tierRestore) bringTopics(ctx context.Context, f *findings) error {
+// BringTopics makes the topics of the metadata those of the bucket. One that has logs here always stays.
+func (r *Restore) BringTopics(ctx context.Context, f Logs) error {
 	logs := make(map[string][16]byte)
-	for ref := range f.epochs {
+	for ref := range f.Epochs {
 		logs[ref.Name] = ref.ID
 	}
 	for t := range r.controller.Image().Topics() {
 		if found := r.topics[t.ID]; found.Deleted && found.History >= slices.Min(t.Histories()) && logs[t.Name] != t.ID {
-			fmt.Fprintf(r.out, "the topic %s was deleted\n", t.Name)
-			if err := dropTopic(ctx, r.controller, t); err != nil {
+			fmt.Fprintf(r.Out, "the topic %s was deleted\n", t.Name)
+			if err := r.Node.DropTopic(ctx, t); err != nil {
 				return err
 			}
 		}
@@ -84,36 +82,46 @@ func (r *tierRestore) bringTopics(ctx context.Context, f *findings) error {
 	return r.write(ctx, ops...)
 }
 
+// NextProducerID returns an id above those in the uploads of the topics that have come back.
+func (r *Restore) NextProducerID() (next int64) {
+	for t := range r.controller.Image().Topics() {
+		for _, p := range r.topics[t.ID].Partitions {
+			next = max(next, p.Producer+1)
+		}
+	}
+	return next
+}
+
 // bringTopic adds a topic that only the bucket has. Of two with one name, the later one wins.
-func (r *tierRestore) bringTopic(ctx context.Context, found catalog.Topic, logs map[string][16]byte) error {
+func (r *Restore) bringTopic(ctx context.Context, found catalog.Topic, logs map[string][16]byte) error {
 	image := r.controller.Image()
 	if _, ok := image.TopicByID(found.ID); ok || found.Deleted || len(found.Partitions) == 0 {
 		r.damaged = append(r.damaged, found.Damaged...)
 		return nil
 	}
-	if t, ok := r.saved.image.TopicByID(found.ID); ok {
+	if t, ok := r.saved.Image.TopicByID(found.ID); ok {
 		found.Name = t.Name
 	}
 	rival, taken := image.Topic(found.Name)
 	var err error = kerr.TopicAlreadyExists
 	if cmp.Or(logs[found.Name], found.ID) == found.ID && (!taken || r.lastSeen(rival.ID) < r.lastSeen(found.ID)) {
 		if r.damaged = append(r.damaged, found.Damaged...); taken {
-			fmt.Fprintf(r.out, "the topic %s was created again: the later one comes back\n", found.Name)
-			if err := dropTopic(ctx, r.controller, rival); err != nil {
+			fmt.Fprintf(r.Out, "the topic %s was created again: the later one comes back\n", found.Name)
+			if err := r.Node.DropTopic(ctx, rival); err != nil {
 				return err
 			}
 		}
 		err = r.addTopic(ctx, found.Name, found.ID, 1, nil)
 	}
 	if errors.Is(err, kerr.TopicAlreadyExists) || errors.Is(err, kerr.InvalidTopicException) {
-		fmt.Fprintf(r.out, "kept in the bucket, but not recovered, because the name %q is not available: %s\n", found.Name,
+		fmt.Fprintf(r.Out, "kept in the bucket, but not recovered, because the name %q is not available: %s\n", found.Name,
 			tier.TopicFolder(r.cluster.ID, metadata.Edition{Topic: found.ID, History: found.History}.String()))
 		return nil
 	}
 	return err
 }
 
-func (r *tierRestore) addTopic(ctx context.Context, name string, id [16]byte, partitions int, configs map[string]string) error {
+func (r *Restore) addTopic(ctx context.Context, name string, id [16]byte, partitions int, configs map[string]string) error {
 	epochs := make([]int32, min(max(partitions, 1), metadata.MaxPartitionsPerTopic))
 	results, rev := r.controller.AdoptTopics(ctx, []controller.AdoptedTopic{{Name: name, ID: id, Configs: configs, LeaderEpochs: epochs}})
 	_, err := r.controller.WaitRevision(ctx, rev)
@@ -121,13 +129,13 @@ func (r *tierRestore) addTopic(ctx context.Context, name string, id [16]byte, pa
 }
 
 // rewrite returns the writes that give a topic its partitions, pointers and configuration.
-func (r *tierRestore) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
-	image, found, epochs, me := r.controller.Image(), r.topics[t.ID], f.epochs[refOf(&t)], []int32{settings.NodeID(r.Values)}
+func (r *Restore) rewrite(t metadata.Topic, f Logs) (ops []store.Op) {
+	image, found, epochs, me := r.controller.Image(), r.topics[t.ID], f.Epochs[refOf(&t)], []int32{settings.NodeID(r.Values)}
 	count := max(len(t.Partitions), len(epochs))
-	for n, p := range found.Partitions {
-		count, f.nextProducerID = max(count, int(n)+1), max(f.nextProducerID, p.Producer+1)
+	for n := range found.Partitions {
+		count = max(count, int(n)+1)
 	}
-	if saved, ok := r.saved.image.TopicByID(t.ID); ok && len(found.Partitions) > 0 {
+	if saved, ok := r.saved.Image.TopicByID(t.ID); ok && len(found.Partitions) > 0 {
 		count = max(count, len(saved.Partitions))
 	} else if r.alone && !ok && r.file == nil {
 		t.Factor = metadata.FactorDefault
@@ -139,8 +147,8 @@ func (r *tierRestore) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
 	gone := 0
 	for i, p := range t.Partitions {
 		n := int32(i)
-		e := r.saved.image.Edition(t.ID, n)
-		e.History = max(e.History, p.History, found.Partitions[n].History, f.histories[refOf(&t)][n])
+		e := r.saved.Image.Edition(t.ID, n)
+		e.History = max(e.History, p.History, found.Partitions[n].History, f.Histories[refOf(&t)][n])
 		at := r.known(e, n)
 		if in, ok := found.Partitions[n]; ok && in.History == e.History {
 			at = in.Pointer
@@ -163,11 +171,11 @@ func (r *tierRestore) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
 		if p.History = e.History; i < len(epochs) {
 			p.LeaderEpoch = max(p.LeaderEpoch, epochs[i])
 		}
-		p.LeaderEpoch, p.PartitionEpoch = rollback.SkipEpoch(max(p.LeaderEpoch, int32(at.Stamp.LeaderEpoch)), r.Now()), p.PartitionEpoch+1
+		p.LeaderEpoch, p.PartitionEpoch = r.Node.SkipEpoch(max(p.LeaderEpoch, int32(at.Stamp.LeaderEpoch))), p.PartitionEpoch+1
 		ops = append(ops, store.Put(metadata.PartitionKey(t.ID, n), p.Encode()))
 	}
 	if gone > 0 {
-		fmt.Fprintf(r.out, "the records of %d partition(s) of %s are gone from %s: the topic was deleted, or its tier was switched off\n",
+		fmt.Fprintf(r.Out, "the records of %d partition(s) of %s are gone from %s: the topic was deleted, or its tier was switched off\n",
 			gone, t.Name, tier.TopicFolder(r.cluster.ID, metadata.FormatID(t.ID)))
 	}
 	if len(found.Partitions) > 0 {
@@ -177,10 +185,10 @@ func (r *tierRestore) rewrite(t metadata.Topic, f *findings) (ops []store.Op) {
 }
 
 // configure returns the configuration of a topic with objects. Neither an old backup nor the defaults of a new machine shorten its retention.
-func (r *tierRestore) configure(t *metadata.Topic) map[string]string {
+func (r *Restore) configure(t *metadata.Topic) map[string]string {
 	image := r.controller.Image()
 	v := r.Values.With(image.BrokerConfigs(fmt.Sprint(settings.NodeID(r.Values))), image.BrokerConfigs(""))
-	saved, inSnapshot := r.saved.image.TopicByID(t.ID)
+	saved, inSnapshot := r.saved.Image.TopicByID(t.ID)
 	inSnapshot = inSnapshot && v.Topic(saved.Configs).RemoteStorage
 	configs := make(map[string]string)
 	switch maps.Copy(configs, t.Configs); {
@@ -188,7 +196,7 @@ func (r *tierRestore) configure(t *metadata.Topic) map[string]string {
 	case inSnapshot:
 		configs = maps.Clone(saved.Configs)
 	default:
-		fmt.Fprintf(r.out, "the tier of %s is newer than its known configuration, so it has no limit on retention until you configure it\n", t.Name)
+		fmt.Fprintf(r.Out, "the tier of %s is newer than its known configuration, so it has no limit on retention until you configure it\n", t.Name)
 		maps.Copy(configs, settings.ClaimedTopic(v, t.Name))
 		configs[config.TopicRemoteStorageEnable.Name()] = "true"
 	}
@@ -201,7 +209,7 @@ func (r *tierRestore) configure(t *metadata.Topic) map[string]string {
 		}
 		if now >= 0 && (then < 0 || then > now) {
 			configs[key] = strconv.FormatInt(then, 10)
-			fmt.Fprintf(r.out, "the topic %s keeps %s=%d\n", t.Name, key, then)
+			fmt.Fprintf(r.Out, "the topic %s keeps %s=%d\n", t.Name, key, then)
 		}
 	}
 	now, then := v.Topic(configs), v.Topic(saved.Configs)
@@ -211,7 +219,7 @@ func (r *tierRestore) configure(t *metadata.Topic) map[string]string {
 }
 
 // createLogs gives a new machine empty logs. Otherwise its start would report a loss, and a cluster from properties would elect no leaders.
-func (r *tierRestore) createLogs(logs logDirs) error {
+func (r *Restore) createLogs(logs logDirs) error {
 	for t := range r.controller.Image().Topics() {
 		for n := range t.Partitions {
 			if _, err := r.logOf(logs, t, int32(n)); err != nil {
@@ -225,11 +233,11 @@ func (r *tierRestore) createLogs(logs logDirs) error {
 type logDirs map[logstore.FoundLog]*logstore.Dir
 
 // logOf opens or creates a log.
-func (r *tierRestore) logOf(logs logDirs, t *metadata.Topic, n int32) (*logstore.Log, error) {
+func (r *Restore) logOf(logs logDirs, t *metadata.Topic, n int32) (*logstore.Log, error) {
 	key := logstore.FoundLog{Topic: t.Name, Partition: n, TopicID: t.ID}
 	if logs[key] == nil {
-		logs[key] = r.dirs.All[len(logs)%len(r.dirs.All)]
+		logs[key] = r.Dirs[len(logs)%len(r.Dirs)]
 		logs[key].Forget(t.Name, n)
 	}
-	return r.openLog(logs[key], key)
+	return r.Node.OpenLog(logs[key], key)
 }

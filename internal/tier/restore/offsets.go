@@ -1,4 +1,4 @@
-package repair
+package restore
 
 import (
 	"cmp"
@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/broker/internal/rollback"
 	"blumfeld/broker/replica"
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/state"
@@ -19,20 +18,21 @@ import (
 	"blumfeld/protocol/batch"
 )
 
-// bringOffsets adds the committed offsets and share states of the bucket to the logs of a broker that is alone.
-func (r *tierRestore) bringOffsets(ctx context.Context, f *findings, waits bool) error {
-	if err := rollback.SkipProducers(ctx, r.store, r.controller.Image(), r.Now()); err != nil || !r.alone {
-		return err
+// BringOffsets adds the committed offsets and share states of the bucket to the logs of a broker that is alone. It calls `merged` for
+// each such log. `waits` means that the metadata will wait for other brokers.
+func (r *Restore) BringOffsets(ctx context.Context, waits bool, merged func(context.Context, *logstore.Log) error) error {
+	if !r.alone {
+		return nil
 	}
 	image, logs, ends := r.controller.Image(), make(logDirs), make(map[replica.Key]int64)
-	for _, dir := range r.dirs.All {
+	for _, dir := range r.Dirs {
 		for _, found := range dir.Logs() {
 			if _, ok := image.TopicByID(found.TopicID); ok {
 				if own, _ := dir.History(found.Topic, found.Partition); own < image.Edition(found.TopicID, found.Partition).History {
 					logs[found] = dir // the start sets it aside
 					continue
 				}
-				log, err := r.openLog(dir, found)
+				log, err := r.Node.OpenLog(dir, found)
 				if err != nil {
 					return err
 				}
@@ -48,7 +48,7 @@ func (r *tierRestore) bringOffsets(ctx context.Context, f *findings, waits bool)
 		}
 		log, err := r.logOf(logs, t, s.Partition)
 		if err == nil {
-			err = cmp.Or(l.merge(ctx, log, s.Body, t.Partitions[s.Partition].LeaderEpoch-1), f.shares.read(ctx, log))
+			err = cmp.Or(l.merge(ctx, log, s.Body, t.Partitions[s.Partition].LeaderEpoch-1), merged(ctx, log))
 		}
 		if err != nil {
 			return fmt.Errorf("%s-%d: %w", t.Name, s.Partition, err)
