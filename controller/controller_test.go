@@ -127,8 +127,8 @@ func TestCreateAndDelete(t *testing.T) {
 	if _, ok := img.Topic("a.b"); ok || img.TopicCount() != 0 || img.PartitionCount() != 0 {
 		t.Error("the Image still has the topic after its deletion")
 	}
-	if got := fmt.Sprint(dump(t, store, "")); got != "[meta/brokers/1 meta/cluster-id meta/features meta/format meta/nodes/1 meta/roster]" {
-		t.Errorf("after the deletion the store has the keys %v, want no keys of the topic", got)
+	if got := fmt.Sprint(dump(t, store, "")); got != "[meta/brokers/1 meta/cluster-id "+metadata.DeletionKey(topic.ID)+" meta/features meta/format meta/nodes/1 meta/roster]" {
+		t.Errorf("after the deletion the store has the keys %v, want only its record", got)
 	}
 	if again := create(t, c, NewTopic{Name: "a.b", Partitions: 1, ReplicationFactor: 1}); again.ID == topic.ID || again.Configs != nil {
 		t.Errorf("the new topic has the old id or configuration: %+v", again)

@@ -173,6 +173,9 @@ func planNewTopic(img *metadata.Image, t *metadata.Topic, conds ...store.Cond) (
 		ch.conds = append(ch.conds, store.IfAbsent(guard))
 		ch.ops = append(ch.ops, store.Put(guard, []byte(t.Name)))
 	}
+	if img.WasDeleted(t.ID) {
+		ch.ops = append(ch.ops, store.Delete(metadata.DeletionKey(t.ID)))
+	}
 	// The topic's own key comes last. A reader applies the writes in this order, and this key makes the partitions visible. So the
 	// reader must already know their states.
 	ch.ops = append(ch.ops, store.Put(metadata.TopicKey(t.Name), t.Encode()))

@@ -9,7 +9,7 @@ import (
 )
 
 // DeleteCleared deletes a topic if all its partitions have this Copy.Stop, and all replicas have set their logs aside. It commits `with` in the
-// same transaction.
+// same transaction. It records no deletion, because these logs must stay.
 func (c *Controller) DeleteCleared(ctx context.Context, topic, stop string, with store.Op) error {
 	return c.ChangeMirrors(ctx, func(img *metadata.Image) ([]store.Cond, []store.Op, error) {
 		t, ok := img.Topic(topic)

@@ -23,7 +23,7 @@ type DeleteResult struct {
 
 // DeleteTopics deletes topics with their partitions and configurations. As in Kafka's ControllerApis, there is one
 // result for each distinct reference, and the results of invalid references come first. From revision rev on, the Image
-// shows the deletions.
+// shows the deletions. They are recorded, so brokers also delete the topics' strays, and the logs that they find at a later start.
 //
 // Errors: InvalidRequest; UnknownTopicOrPartition for an unknown name; UnknownTopicID; RequestTimedOut if ctx ended.
 func (c *Controller) DeleteTopics(ctx context.Context, refs []TopicRef) (results []DeleteResult, rev int64) {
@@ -91,8 +91,15 @@ func (c *Controller) DeleteTopics(ctx context.Context, refs []TopicRef) (results
 			return nil
 		}
 		outcome[i] = DeleteResult{TopicRef: TopicRef{t.Name, t.ID}}
-		return planDeleteTopic(img, t)
+		ch := planDeleteTopic(img, t)
+		if img.Format() >= metadata.Format6 { // an older version would leave the key when the id returns
+			ch.ops = append(ch.ops, store.Put(metadata.DeletionKey(t.ID), nil))
+		}
+		return ch
 	}, func(i int, err error) { outcome[i].Err = err })
+	for ops := range store.ChunkOps(img.ForgetOldDeletions()) {
+		_, _, _ = c.store.Txn(ctx, nil, ops) // the next deletion tries again
+	}
 	return append(results, outcome...), rev
 }
 

@@ -18,6 +18,7 @@
 //	meta/configs/client-metrics/<name>      configuration of a client metrics subscription (KIP-714)
 //	meta/configs/groups/<group>             dynamic configuration of one group (KIP-1000)
 //	meta/configs/topics/<topic id>          dynamic configuration of one topic
+//	meta/deleted/<topic id>                 a user has deleted this topic; only the newest are kept
 //	meta/features                           finalized levels of the cluster's features (KIP-584)
 //	meta/first-users/<name>                 a user from the configuration of a node was stored, and is not stored again
 //	meta/join-tokens/<hash>                 when a token for --join expires
@@ -54,7 +55,7 @@
 //     transaction. If there are too many partitions for one transaction, earlier transactions write their keys. An
 //     Image shows a partition only if its number is below the number of partitions in meta/topics/<name>. The
 //     controller removes the keys of all other partitions when it starts or when its term begins.
-//   - Deleting a topic removes all its keys in one transaction.
+//   - Deleting a topic removes all its keys, and writes meta/deleted/<topic id>, in one transaction.
 //   - PartitionEpoch counts the changes of a partition. It has 32 bits, as in Kafka. So it cannot be a revision of the
 //     store, which has 64 bits.
 //   - Except for meta/topics and meta/names, all keys of a topic contain the topic's id, not its name. A new topic of the

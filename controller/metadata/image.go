@@ -49,6 +49,8 @@ type Image struct {
 
 	tiers tiers
 
+	deletions *Table[struct{}]
+
 	mirrors, mirrorLogins *Table[[]byte]
 }
 

@@ -141,7 +141,9 @@ func (e *imageEdit) apply(ev store.Event) {
 	case strings.HasPrefix(key, usersPrefix):
 		err = applyTo(e, &e.next.users, usersPrefix, ev, decodeUser)
 	case strings.HasPrefix(key, firstUsersPrefix):
-		err = applyTo(e, &e.next.firstUsers, firstUsersPrefix, ev, func(string, []byte) (struct{}, error) { return struct{}{}, nil })
+		err = applyTo(e, &e.next.firstUsers, firstUsersPrefix, ev, keyOnly)
+	case strings.HasPrefix(key, deletionsPrefix):
+		err = applyTo(e, &e.next.deletions, deletionsPrefix, ev, keyOnly)
 	case strings.HasPrefix(key, tokensPrefix):
 		err = applyTo(e, &e.next.tokens, tokensPrefix, ev, decodeToken)
 	case strings.HasPrefix(key, membersPrefix):

@@ -73,3 +73,5 @@ func applyTo[T any](e *imageEdit, table **Table[T], prefix string, ev store.Even
 	t.rows[name] = row[T]{value, ev.ModRevision}
 	return err
 }
+
+func keyOnly(string, []byte) (struct{}, error) { return struct{}{}, nil }

@@ -12,8 +12,11 @@ import (
 )
 
 // PauseMirrors stops all mirrors until a user decides. The lost changes can include a promotion, after which the source must no longer
-// change records, offsets or ACLs here.
+// change records, offsets or ACLs here. They can also include a new copy of a deleted topic, with the same id, so it forgets the deletions.
 func PauseMirrors(ctx context.Context, image *metadata.Image, s store.Store, out io.Writer) error {
+	if _, _, err := s.Txn(ctx, nil, []store.Op{metadata.ForgetDeletions()}); err != nil {
+		return err
+	}
 	for name, value := range image.Mirrors().All() {
 		spec, err := mirror.Decode(value)
 		if err != nil { // it copies nothing
