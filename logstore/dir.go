@@ -90,9 +90,11 @@ type Dir struct {
 	manifest         manifestWriter
 	exportsCleanings atomic.Bool // a job of exportCleanings waits
 
+	deletedTopics atomic.Pointer[func([16]byte) bool] // while a job of DeleteStraysLater waits
+
 	mu      sync.Mutex // guards the fields below; never held during I/O
 	catalog catalog
-	claimed map[topicPartition][16]byte // see Log.isClaimed
+	claimed map[topicPartition][16]byte // see isClaimed
 	closed  bool
 
 	worker worker

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"path"
 	"strings"
 	"sync/atomic"
 
@@ -127,11 +126,11 @@ func (d *Dir) loadOpening(l *Log, r *slot, folder string, whole bool) error {
 	return err
 }
 
-// isClaimed reports whether Open would have given the folder of the log its topic id, but has failed for a temporary reason.
-func (l *Log) isClaimed() bool {
-	l.dir.mu.Lock()
-	defer l.dir.mu.Unlock()
-	return l.dir.claimed[l.tp] == l.topicID
+// isClaimed reports whether Open would have given a folder this topic id, but has failed for a temporary reason.
+func (d *Dir) isClaimed(tp topicPartition, topicID [16]byte) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.claimed[tp] == topicID
 }
 
 func (d *Dir) newLog(path string, tp topicPartition, topicID [16]byte, cfg *Config) *Log {
@@ -210,18 +209,9 @@ func (d *Dir) MarkStray(topic string, partition int32) error {
 	return d.renameClosed(tp, d.suffixedFolder(tp, strayFolderSuffix))
 }
 
-// DeleteFound deletes a log that is not open, if its folder has the log's topic id. The name alone proves nothing: where the file system
-// ignores case, it can lead to the folder of another topic.
-func (d *Dir) DeleteFound(log FoundLog) error {
-	if err := d.usable(); err != nil {
-		return err
-	}
-	id, err := readPartitionMetadata(d.fs, path.Join(d.file(log.Folder()), partitionMetadataFile))
-	if err != nil || id != log.TopicID {
-		return err
-	}
-	return d.DeleteClosed(log.Topic, log.Partition)
-}
+// DeleteFound deletes a log that is not open, if its folder has the log's topic id or was about to get it. The name alone proves nothing:
+// where the file system ignores case, it can lead to the folder of another topic.
+func (d *Dir) DeleteFound(log FoundLog) error { return d.DeleteAllFound([]FoundLog{log}) }
 
 // DeleteClosed deletes the folder of a log that is not open, whichever topic id it has. See also DeleteFound.
 func (d *Dir) DeleteClosed(topic string, partition int32) error {
@@ -235,6 +225,13 @@ func (d *Dir) DeleteClosed(topic string, partition int32) error {
 }
 
 func (d *Dir) renameClosed(tp topicPartition, folder string) error {
+	if err := d.renameUnsynced(tp, folder); err != nil {
+		return err
+	}
+	return d.syncNames()
+}
+
+func (d *Dir) renameUnsynced(tp topicPartition, folder string) error {
 	if err := errors.Join(d.usable(), d.removeCleanShutdownFile()); err != nil {
 		return err
 	}
@@ -243,7 +240,7 @@ func (d *Dir) renameClosed(tp topicPartition, folder string) error {
 		return fmt.Errorf("rename %s to %s: %w: %w", tp.name(), folder, err, kerr.KafkaStorageError)
 	}
 	d.namesChanged()
-	return d.syncNames()
+	return nil
 }
 
 // retireLog closes a log and renames its folder. The caller must sync the directory.

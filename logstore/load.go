@@ -224,7 +224,7 @@ func (l *Log) loadTopicID(entries []vfs.Entry, whole bool) error {
 		l.topicID = have
 		return nil
 	case have == uuid{}:
-		if whole && !l.isClaimed() {
+		if whole && !l.dir.isClaimed(l.tp, l.topicID) {
 			if err := l.checkOwner(entries); err != nil {
 				return err
 			}

@@ -27,19 +27,22 @@ func (s *Shortfall) Unwrap() error { return kerr.KafkaStorageError }
 
 // checkOwner returns a Shortfall if a folder without a topic id has data. It may belong to another topic.
 func (l *Log) checkOwner(entries []vfs.Entry) error {
+	if used, err := l.dir.hasData(l.path, entries); !used {
+		return err
+	}
+	return &Shortfall{Reason: fmt.Sprintf("%s has no topic id", l.file(partitionMetadataFile))}
+}
+
+func (d *Dir) hasData(folder string, entries []vfs.Entry) (bool, error) {
 	for _, e := range entries {
 		if e.Name == partitionMetadataFile {
 			continue
 		}
-		info, err := l.dir.fs.Stat(l.file(e.Name))
-		if err != nil {
-			return err
-		}
-		if info.IsDir || info.Size > 0 {
-			return &Shortfall{Reason: fmt.Sprintf("%s has no topic id", l.file(partitionMetadataFile))}
+		if info, err := d.fs.Stat(folder + "/" + e.Name); err != nil || info.IsDir || info.Size > 0 {
+			return err == nil, err
 		}
 	}
-	return nil
+	return false, nil
 }
 
 // shortfall returns a *Shortfall if the .log files have less than the record. After a crash the record may be older than a deletion.

@@ -45,6 +45,11 @@ func (s *Set) Apply(image *metadata.Image) {
 	s.applyStates(image, defaultsChanged)
 	s.publish(image)
 	s.resumeMoves()
+	if image.Deletions().Len() > 0 && (last == nil || last.Deletions() != image.Deletions()) {
+		for _, d := range s.opts.Dirs {
+			d.DeleteStraysLater(s.wasDeleted)
+		}
+	}
 }
 
 // brokerConfigsChanged reports whether the dynamic broker configuration differs between two images. Topics inherit
@@ -61,7 +66,13 @@ type opening struct {
 	partition int32
 	settings  *Settings
 	dir       *logstore.Dir
+	create    bool // the replica has no folder, so one with its name is left from another topic
 }
+
+// notCreated is the error of an opening with `create`. It hands that fact to the next attempt.
+type notCreated struct{ error }
+
+func (e notCreated) Unwrap() error { return e.error }
 
 // plan updates h, the set's entry for the topic t, or creates it if h is nil. It returns the logs that still have to be
 // opened.
@@ -80,8 +91,10 @@ func (s *Set) plan(image *metadata.Image, t *metadata.Topic, h *hostedTopic) (wo
 	}
 	for n, state := range t.Partitions {
 		if h.partitions[n] == nil && slices.Contains(state.Replicas, s.opts.NodeID) {
+			_, create := h.failed[n].(notCreated)
+			create = create || s.logDirs[topicPartition{t.Name, int32(n)}] == nil
 			h.dirs[n] = s.dirFor(image, t.Name, int32(n))
-			work = append(work, opening{h, t, int32(n), &settings, h.dirs[n]})
+			work = append(work, opening{h, t, int32(n), &settings, h.dirs[n], create})
 		}
 	}
 	return work
@@ -157,8 +170,28 @@ func (s *Set) reportOpened(image *metadata.Image, work []opening) {
 	}
 }
 
+func (s *Set) openOrCreate(o opening) (log *logstore.Log, err error) {
+	if !o.create {
+		return s.openLog(o)
+	}
+	renamed := false
+	if !s.isHeld(o.topic, o.partition) {
+		renamed, err = o.dir.FreeName(logstore.FoundLog{Topic: o.topic.Name, Partition: o.partition, TopicID: o.topic.ID})
+	}
+	if renamed {
+		o.dir.DeleteStraysLater(s.wasDeleted)
+	}
+	if err == nil {
+		log, err = s.openLog(o)
+	}
+	if err != nil {
+		return nil, notCreated{err}
+	}
+	return log, nil
+}
+
 func (s *Set) openOne(o opening) {
-	log, err := s.openLog(o)
+	log, err := s.openOrCreate(o)
 	repeated := false // true: the last attempt failed for a temporary reason too, so the error was already logged
 	if logstore.IsTransient(err) {
 		s.postponed.Store(true)

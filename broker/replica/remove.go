@@ -19,6 +19,25 @@ func (s *Set) hosts(t *metadata.Topic, partition int32) bool {
 	return slices.Contains(p.Replicas, s.opts.NodeID) || p.Damaged && len(p.Replicas) == 0
 }
 
+// wasDeleted reports whether the deletion of a topic is recorded. It asks the newest image, in which the id may be back.
+func (s *Set) wasDeleted(id [16]byte) bool {
+	image := s.Image()
+	if s.opts.Newest != nil {
+		image, _ = s.opts.Newest()
+	}
+	return image != nil && image.WasDeleted(id)
+}
+
+// deleteClosed deletes logs that are not open.
+func (s *Set) deleteClosed(d *logstore.Dir, logs []logstore.FoundLog) {
+	if len(logs) == 0 {
+		return
+	}
+	if err := d.DeleteAllFound(logs); err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, logstore.ErrOffline) {
+		s.opts.Logger.Error("cannot remove the unopened logs of deleted replicas", "dir", d.Path(), "err", err)
+	}
+}
+
 // remove deletes the replicas that have no place on this broker in the new image. There are two causes. The topic was deleted,
 // and another topic may have its name now. Or a reassignment has moved the replica to another broker.
 func (s *Set) remove(image *metadata.Image) {
@@ -65,13 +84,13 @@ func (s *Set) remove(image *metadata.Image) {
 	for _, m := range moves {
 		m.stop()
 	}
-	// If such a log kept its name, a new topic with the same name could not create its own log.
+	found := make(map[*logstore.Dir][]logstore.FoundLog)
 	for _, l := range closed {
 		var err error
 		if l.discard { // perhaps the folder has no topic id
 			err = l.dir.MarkStray(l.Topic, l.Partition)
 		} else if !s.setAsideFormer(image, l.dir, l.FoundLog) {
-			err = l.dir.DeleteFound(l.FoundLog)
+			found[l.dir] = append(found[l.dir], l.FoundLog)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, logstore.ErrOffline) {
 			s.opts.Logger.Error("cannot remove the unopened log of a deleted replica", "topic", l.Topic, "partition", l.Partition, "dir", l.dir.Path(), "err", err)
@@ -88,6 +107,7 @@ func (s *Set) remove(image *metadata.Image) {
 		}
 	}
 	for _, d := range s.opts.Dirs {
+		s.deleteClosed(d, found[d])
 		if err := d.Delete(logs[d]...); err != nil {
 			s.opts.Logger.Error("cannot remove the logs of deleted replicas", "dir", d.Path(), "err", err)
 		}

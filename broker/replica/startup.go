@@ -8,21 +8,22 @@ import (
 	"blumfeld/logstore"
 )
 
-// findLogs runs when Apply gets its first image. It notes in which directory each log is. It renames every log that has
-// no place on this broker. Such a log has one of two causes. While this broker was down, the topic was deleted, and
-// perhaps created again with the same name. Or a reassignment has moved the replica to another broker. Kafka calls such
-// logs stray.
+// findLogs runs when Apply gets its first image. It notes in which directory each log is. It deletes the logs of topics whose
+// deletion is recorded. Any other log that has no place on this broker becomes a stray: its replica was moved, or the metadata has forgotten it.
 func (s *Set) findLogs(image *metadata.Image) {
 	for _, d := range s.opts.Dirs {
 		logs, listed := s.found[d]
 		if !listed {
 			logs = d.Logs()
 		}
+		var deleted []logstore.FoundLog
 		for _, found := range logs {
 			tp := topicPartition{found.Topic, found.Partition}
 			t, ok := image.Topic(found.Topic)
 			ok = ok && s.hosts(t, found.Partition) // a held replica can have moved away during the start
 			switch {
+			case image.WasDeleted(found.TopicID):
+				deleted = append(deleted, found)
 			case ok && s.holds[Key{t.ID, found.Partition}].Dir == d:
 				s.logDirs[tp] = d
 				s.partitionsIn[d]++
@@ -42,6 +43,10 @@ func (s *Set) findLogs(image *metadata.Image) {
 				s.partitionsIn[d]++
 			}
 		}
+		if len(deleted) > 0 {
+			s.opts.Logger.Info("the logs of deleted topics are removed", "logs", len(deleted), "first", deleted[0].Folder(), "dir", d.Path())
+		}
+		s.deleteClosed(d, deleted)
 	}
 	s.found = nil
 	s.findFutures(image)

@@ -31,14 +31,14 @@ func TestStraysGoOnlyWithProof(t *testing.T) {
 		c.cluster("move --off 3 --yes").want(0)
 		n.Start(2)
 		wait.Pass(20 * time.Second)
-		if out := c.cluster("strays").want(0, `^3 .* unclean-0\.\w+-stray`, `^3 .* deleted-0\.`).out; strings.Contains(out, "moved-0") {
-			t.Errorf("the leader has all records of the moved replica, but the strays are:\n%s", out)
+		if out := c.cluster("strays").want(0, `^3 .* unclean-0\.\w+-stray`).out; strings.Contains(out, "moved-0") || strings.Contains(out, "deleted-0") {
+			t.Errorf("the moved replica and the deleted topic have their proofs, but the strays are:\n%s", out)
 		}
 		c.awaitCluster("status", 0, `^note +stray folders on broker 3: .*unclean-0\.\w+-stray \([1-9]\d+ bytes\)`, `cluster strays delete 3`)
 		c.cluster("status --json").want(0, `"folder": ?"unclean-0\.`)
 		c.cluster("strays delete 1 moved-0 --yes").want(call.NotFound, `no stray folder`)
 		c.cluster("strays delete 3").want(call.Usage, `last copy`, `Add --yes`)
-		c.cluster("strays delete 3 --yes").want(0, `Deleted 2 stray folders`)
+		c.cluster("strays delete 3 --yes").want(0, `Deleted 1 stray folder`)
 		c.cluster("strays").want(0, `no stray folders`)
 	}, "min.insync.replicas=1")
 }
