@@ -377,8 +377,11 @@ func truncateLeftover(f vfs.File) error {
 	return f.Truncate(0)
 }
 
-// createSegment creates an empty segment. After an error no file of the segment is left.
+// createSegment creates an empty segment. After an error only its owner file can be left.
 func (l *Log) createSegment(base, now int64) (*segment, error) {
+	if err := l.own(base); err != nil {
+		return nil, err
+	}
 	s := newSegment(l, l.path, base)
 	s.mu.Lock()
 	defer s.mu.Unlock()

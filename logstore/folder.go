@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -32,9 +33,14 @@ type folder struct {
 
 // listed returns the entry of a segment, if the record has it with this size.
 func (f *folder) listed(base, size int64) (s manifest.Segment, ok bool) {
+	s, ok = f.entry(base)
+	return s, ok && s.Bytes == size && !f.layout.Coarse
+}
+
+// entry is `listed` for any size.
+func (f *folder) entry(base int64) (s manifest.Segment, ok bool) {
 	if i, found := slices.BinarySearchFunc(f.layout.Segments, base, func(s manifest.Segment, base int64) int { return cmp.Compare(s.Base, base) }); found {
-		s = f.layout.Segments[i]
-		return s, s.Bytes == size && !f.layout.Coarse
+		return f.layout.Segments[i], true
 	}
 	return s, false
 }
@@ -70,9 +76,15 @@ func (l *Log) readFolder(r manifest.Log, clean, whole bool) (f folder, err error
 			return f, err
 		}
 	}
-	bases, err := l.foreignSegments(&f)
+	bases, err := l.othersSegments(&f)
+	if err != nil {
+		return f, err
+	}
+	mixed := len(bases) > 0
+	earlier, err := l.foreignSegments(&f, bases)
+	maps.Copy(bases, earlier)
+	f.files = slices.DeleteFunc(f.files, func(s segmentFile) bool { return !s.deleted && bases[s.base] })
 	if err == nil {
-		f.files = slices.DeleteFunc(f.files, func(s segmentFile) bool { return !s.deleted && bases[s.base] })
 		err = f.shortfall(l.path)
 	}
 	if _, short := errors.AsType[*Shortfall](err); short && !whole {
@@ -86,24 +98,35 @@ func (l *Log) readFolder(r manifest.Log, clean, whole bool) (f folder, err error
 			foreign = append(foreign, e.Name)
 		}
 	}
+	if mixed {
+		foreign = append(foreign, f.doubtfulSnapshots()...)
+	}
+	if err := l.setFilesAside(&f, append(foreign, f.besideBare(mixed)...)); err != nil {
+		return f, err
+	}
 	l.listSnapshots(f.entries)
+	return f, l.removeStaleOwners(&f)
+}
+
+func (l *Log) setFilesAside(f *folder, foreign []string) error {
 	if len(foreign) == 0 {
-		return f, nil
+		return nil
 	}
 	l.logger().Warn("files that do not belong to the log get the suffix "+straySuffix+": perhaps the folder was copied over an older copy", "files", foreign)
 	for _, name := range foreign {
 		if err := l.rename(l.file(name), l.file(name+straySuffix)); err != nil {
-			return f, err
+			return err
 		}
 	}
-	return f, cmp.Or(l.dir.syncFolder(l.path), l.list(&f))
+	return cmp.Or(l.dir.syncFolder(l.path), l.list(f))
 }
 
 // foreignSegments finds what a copy in several passes has left of earlier states of the log: segments that begin inside another one, before
-// the first, or after a gap at the end. It reads the end of a segment only if the record does not vouch for it and for the next.
-func (l *Log) foreignSegments(f *folder) (map[int64]bool, error) {
+// the first, or after the end that a stop has recorded, unless the log has begun them right there. It skips `others`. It reads the end of a
+// segment only if the record does not vouch for it and for the next.
+func (l *Log) foreignSegments(f *folder, others map[int64]bool) (map[int64]bool, error) {
 	foreign := make(map[int64]bool)
-	files := slices.DeleteFunc(slices.Clone(f.files), func(s segmentFile) bool { return s.deleted })
+	files := slices.DeleteFunc(slices.Clone(f.files), func(s segmentFile) bool { return s.deleted || others[s.base] })
 	isListed := func(s segmentFile) bool { _, ok := f.listed(s.base, s.Size); return ok }
 	if first := slices.IndexFunc(files, isListed); first > 0 && files[first].base <= f.Start {
 		for _, s := range files[:first] {
@@ -122,7 +145,7 @@ func (l *Log) foreignSegments(f *folder) (map[int64]bool, error) {
 			return nil, err
 		}
 		overlaps, last := files[0].base < end, f.clean && isListed(s) && end == f.Flushed
-		for len(files) > 0 && (files[0].base < end || last && files[0].base > end) {
+		for len(files) > 0 && (files[0].base < end || last && (files[0].base > end || !l.continues(f, files[0]))) {
 			foreign[files[0].base], files = true, files[1:]
 		}
 		if overlaps && end != f.Flushed && (len(files) == 0 || files[0].base != end) {
@@ -131,6 +154,12 @@ func (l *Log) foreignSegments(f *folder) (map[int64]bool, error) {
 		f.clean = f.clean && (!last || len(files) == 0) // recovery adopts further segments, if their epochs continue the log
 	}
 	return foreign, nil
+}
+
+// continues reports whether a segment at the recorded end is the log's own. The clean-shutdown file is then from an earlier pass of the copy.
+func (l *Log) continues(f *folder, s segmentFile) bool {
+	_, listed := f.entry(s.base)
+	return listed || l.owns(f, s.base)
 }
 
 // endOf returns the end offset of a segment's batches, or its base offset if they are damaged.

@@ -54,6 +54,7 @@ func (d *Dir) readHistory(folder string) (int64, error) {
 func (l *Log) SetHistory(history int64) error {
 	return l.locked(func() error {
 		defer l.noteIDFile()
+		l.owner = ""
 		text := fmt.Append(formatPartitionMetadata(l.topicID), historyLine, history)
 		return l.failed("write the history", vfs.WriteFileAtomic(l.dir.fs, l.path, l.file(partitionMetadataFile), text))
 	})

@@ -84,6 +84,7 @@ type loaded struct {
 	endRecovered      bool        // recovery repaired the last segment although the shutdown was clean
 	epochsLearned     bool        // `load` has taken the leader epochs from the batches
 	metaDirty         bool        // partition.metadata was written but not synced
+	owner             string      // the end of the names of ownerFile; "" until one is needed
 	linked            bool        // the folder has a symbolic link
 	idFile            fileVersion // of partition.metadata, when it had topicID
 }

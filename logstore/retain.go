@@ -92,6 +92,9 @@ func (l *Log) deleteFiles(segments []*segment) error {
 				firstErr = err
 			}
 		}
+		if now := *l.segments.Load(); firstErr == nil && now[segmentAt(now, s.base)].base != s.base { // a cleaned segment takes it over
+			firstErr = l.disown(s.base)
+		}
 		l.logger().Info("deleted segment", "segment", s.path())
 	}
 	// A snapshot belongs to the segment with the same base offset. Keep the snapshot of the first remaining segment.

@@ -270,7 +270,7 @@ func (l *Log) discard(s *segment) error {
 	for x := range s.indexes() {
 		err = errors.Join(err, l.dir.removeIfExists(x.Path))
 	}
-	return err
+	return errors.Join(err, l.disown(s.base))
 }
 
 // retire marks the segment as removed and releases its files.
