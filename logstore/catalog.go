@@ -19,6 +19,7 @@ type catalog struct {
 	exports [len(exports)]struct {
 		stale bool // the file differs from the records
 		due   bool // the next commit writes it, if it is stale
+		tried bool // like `due`, but a full disk does not fail the commit
 	}
 }
 

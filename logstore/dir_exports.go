@@ -17,7 +17,7 @@ var exports = [...]struct {
 	// Recovery finds an unproven offset again only above the recovery point, so this file comes first.
 	{unprovenFile, func(r *manifest.Log) *int64 { return &r.Unproven }, true, false},
 	{recoveryPointFile, func(r *manifest.Log) *int64 { return &r.Flushed }, false, true},
-	{logStartFile, func(r *manifest.Log) *int64 { return &r.Start }, false, true},
+	{logStartFile, func(r *manifest.Log) *int64 { return &r.Start }, true, true},
 	{highWatermarkFile, func(r *manifest.Log) *int64 { return &r.HighWatermark }, false, false},
 	{cleanerOffsetFile, func(r *manifest.Log) *int64 { return &r.Cleaned }, true, true},
 }
@@ -38,6 +38,20 @@ func (l *Log) exportStart() error {
 		return nil
 	}
 	return l.dir.export(logStartFile)
+}
+
+// ExportStarts gives the starts that SaveStart has saved a second copy, which outlives the loss of the manifest. One call serves all logs. A
+// disk without room for the copy is no error, because the deletion of records must be able to make room.
+func (d *Dir) ExportStarts() error {
+	d.mu.Lock()
+	for i, e := range exports {
+		d.catalog.exports[i].tried = e.name == logStartFile
+	}
+	d.mu.Unlock()
+	if err := d.save(); !IsTransient(err) {
+		return err
+	}
+	return nil
 }
 
 // exportCleanings shows the cleaner's progress to tools that read its file. Many cleanings share one write.
@@ -62,8 +76,9 @@ func (d *Dir) writeExports(changed bool) error {
 		var lines []string
 		d.mu.Lock()
 		file := &d.catalog.exports[i]
-		write := file.stale && (!format5 || file.due && e.name != unprovenFile)
-		if file.due = false; write {
+		needed := !format5 || file.due && e.name != unprovenFile
+		write := file.stale && (needed || file.tried)
+		if file.due, file.tried = false, false; write {
 			file.stale = false
 			for tp, s := range d.catalog.slots {
 				if offset := *e.offset(&s.Log); s.Exists && (offset > 0 || !e.sparse) {
@@ -77,9 +92,11 @@ func (d *Dir) writeExports(changed bool) error {
 		}
 		if err := d.writeExport(e.name, lines); err != nil {
 			d.mu.Lock()
-			defer d.mu.Unlock()
-			file.stale, file.due = true, e.trusted
-			return err
+			file.stale, file.due = true, file.due || needed && e.trusted
+			d.mu.Unlock()
+			if needed || !IsTransient(err) {
+				return err
+			}
 		}
 	}
 	return nil

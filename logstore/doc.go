@@ -25,7 +25,7 @@
 //	<dir>/log-manifest                       the record of each log; see internal/manifest, and migrate.go for older formats. Kafka has
 //	                                         no such file. The four files below are exports of it
 //	<dir>/recovery-point-offset-checkpoint   for each log: its recovery point; all records below this offset are on disk
-//	<dir>/log-start-offset-checkpoint        for each log: its first offset
+//	<dir>/log-start-offset-checkpoint        for each log: its first offset, unless that is 0
 //	<dir>/replication-offset-checkpoint      for each log: its high watermark
 //	<dir>/cleaner-offset-checkpoint          for each compacted log: the first offset that compaction has not cleaned
 //	<dir>/<topic>-<partition>/               a log, or a link to one. A suffix marks other folders: .<id>-delete is a deleted log,
@@ -35,6 +35,7 @@
 //	  <base>.index                           (last offset of a batch - base) int32, position of the batch int32
 //	  <base>.timeindex                       largest timestamp so far int64, (last offset of its batch - base) int32
 //	  <base>.txnindex                        aborted transactions whose markers are in the .log; see index/txns.go
+//	  <base>.<topic id>-<history>.owner      empty; says which log has begun the segment. Kafka has no such file; see owner.go
 //	  <offset>.snapshot                      producer state before that offset; see producer/snapshot.go
 //	  leader-epoch-checkpoint                for each leader epoch: its first offset
 //	  purge-checkpoint                       after compaction has removed a tombstone or a marker; see purge.go

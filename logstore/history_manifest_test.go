@@ -78,7 +78,7 @@ func (h *history) settle() {
 func (h *history) saveStart() {
 	if h.cuts.rng.IntN(2) == 0 {
 		h.note("save the start")
-		h.fatalIf(h.log.SaveStart())
+		h.fatalIf(errors.Join(h.log.SaveStart(), h.dir.ExportStarts()))
 		h.cuts.start = h.start
 	}
 }
@@ -119,9 +119,9 @@ func (h *history) checkCuts(before map[string]bool, start int64) {
 	for _, c := range disks {
 		h.ran.cuts++
 		c.mem.SetCapacity(0)
-		what, start := fmt.Sprintf("power failure before %s of %s", c.at.Kind, c.at.Path), start
+		what := fmt.Sprintf("power failure before %s of %s", c.at.Kind, c.at.Path)
 		if c.rng.IntN(4) == 0 {
-			what, start = what+", and no manifest", 0
+			what += ", and no manifest"
 			h.fatalIf(c.mem.RemoveAll("/data/" + manifestFile))
 		}
 		var said strings.Builder

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"blumfeld/logstore/vfs"
@@ -86,9 +87,21 @@ func TestCostFollowsChange(t *testing.T) {
 	}
 	l.SetConfig(compactConfig())
 	sure(NewCleaner(d.logger).Clean(t.Context(), l, unlimitedCleaner))
-	must(t, errors.Join(errOf(l.DeleteRecordsBefore(5)), l.SaveStart()))
+	must(t, errors.Join(errOf(l.DeleteRecordsBefore(5)), l.SaveStart(), d.ExportStarts()))
 	if d.RunJobs(); written == 0 || written > 1000 {
 		t.Errorf("a cleaning and a deletion wrote %d bytes beside the log, want 1000 at most", written)
+	}
+}
+
+func TestDeletionNeedsNoRoomForItsExport(t *testing.T) {
+	d, l := openWhole(t, vfs.Inject(stoppedLog(t, 40), func(op vfs.Op) error {
+		if op.Kind == vfs.OpWrite && strings.Contains(op.Path, logStartFile) {
+			return syscall.ENOSPC
+		}
+		return nil
+	}))
+	for _, start := range []int64{5, 9} {
+		must(t, errors.Join(errOf(l.DeleteRecordsBefore(start)), l.SaveStart(), d.ExportStarts()))
 	}
 }
 

@@ -81,6 +81,19 @@ const savesAtOnce = 128
 
 // SaveStarts makes the log starts of partitions durable, and returns the error of each. They wait together, so that they share fsyncs.
 func SaveStarts(partitions ...*Partition) []error {
+	errs, exported := saveEach(partitions), make(map[*logstore.Dir]error)
+	for i, p := range partitions {
+		if d := p.Log().Dir(); errs[i] == nil {
+			if _, done := exported[d]; !done {
+				exported[d] = d.ExportStarts()
+			}
+			errs[i] = exported[d]
+		}
+	}
+	return errs
+}
+
+func saveEach(partitions []*Partition) []error {
 	if len(partitions) == 1 {
 		return []error{partitions[0].saveStart()}
 	}

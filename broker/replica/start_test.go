@@ -34,6 +34,25 @@ func TestChosenLogKeepsDeletion(t *testing.T) {
 	}
 }
 
+func TestLostManifestKeepsDeletion(t *testing.T) {
+	fs := vfs.NewMem(time.Now)
+	s := newSet(t, fs)
+	s.Dirs()[0].UseFormat5()
+	s.Apply(imageWithID(t, 1, 1, 1))
+	appendToFirst(t, s)
+	appendToFirst(t, s)
+	p, err := s.Get("t", 0)
+	succeed(t, err)
+	_, err = p.DeleteRecordsBefore(1)
+	succeed(t, err)
+	succeed(t, SaveStarts(p)[0])
+	fs = fs.Clone()
+	succeed(t, fs.Remove("/data/log-manifest"))
+	if at := openPartition(t, newSet(t, fs).Dirs()[0], logstore.DefaultConfig()).Log().Offsets(); at.LogStart != 1 || at.LogEnd != 2 {
+		t.Errorf("the log has %+v, want the offsets 1 to 2", at)
+	}
+}
+
 func succeed(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
