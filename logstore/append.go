@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"blumfeld/internal/lineage"
 	"blumfeld/logstore/index"
 	"blumfeld/logstore/producer"
 	"blumfeld/logstore/vfs"
@@ -54,6 +55,9 @@ func (l *Log) writeAsLeader(b batch.Batch, leaderEpoch int32, v Verification, in
 		return AppendInfo{}, err
 	}
 	defer l.release()
+	if err := l.prepareTerm(leaderEpoch); err != nil {
+		return AppendInfo{}, err
+	}
 	cfg, now := l.cfg.Load(), l.dir.nowMs()
 	// All checks that do not depend on the contents of the log run before the lock is taken.
 	if err := b.Validate(); err != nil {
@@ -138,6 +142,9 @@ func (l *Log) writeAtEnd(b batch.Batch, leaderEpoch int32, cfg *Config, now int6
 	if base > math.MaxInt64-1-int64(b.LastOffsetDelta()) {
 		return fmt.Errorf("%s: no room after offset %d, only %d offsets are left: %w", l.tp.name(), base, math.MaxInt64-base, kerr.InvalidRecord)
 	}
+	if err := l.beginTerm(leaderEpoch); err != nil {
+		return err
+	}
 	b.Stamp(base, leaderEpoch)
 	info.BaseOffset, info.LastOffset, info.MaxTimestamp = base, b.LastOffset(), b.MaxTimestamp()
 	return l.write(b, b, b.MaxTimestamp(), cfg, now)
@@ -164,6 +171,11 @@ func (l *Log) AppendAsFollower(run []byte) error {
 // If flushDue is true, the caller must flush before it acknowledges the batches to the leader. The caller must hold no
 // locks during the flush.
 func (l *Log) WriteAsFollower(run []byte) (flushDue bool, err error) {
+	return l.writeAsFollower(run, l.withUnknown(run))
+}
+
+// writeAsFollower gives the log the lineage `next`, which covers the batches.
+func (l *Log) writeAsFollower(run []byte, next lineage.Lineage) (flushDue bool, err error) {
 	if err := l.prepareWrite(len(run)); err != nil {
 		return false, err
 	}
@@ -172,6 +184,9 @@ func (l *Log) WriteAsFollower(run []byte) (flushDue bool, err error) {
 		if err := l.moveBack(first.BaseOffset()); err != nil {
 			return false, err
 		}
+	}
+	if err := l.openLineage(next); err != nil {
+		return false, err
 	}
 	cfg, now := l.cfg.Load(), l.dir.nowMs()
 	l.mu.Lock()

@@ -73,7 +73,7 @@ func (c *catalog) set(tp topicPartition, edit func(*manifest.Record)) {
 
 func (c *catalog) noteChange(tp topicPartition, old manifest.Log, s *manifest.Log) {
 	c.changes++
-	c.unsaved[tp] = change{c.changes, c.unsaved[tp].layout || s.Layout != old.Layout}
+	c.unsaved[tp] = change{c.changes, c.unsaved[tp].layout || s.Layout != old.Layout || s.Terms != old.Terms}
 	if old.Exists && !s.Exists {
 		c.dropped[tp] = c.changes
 	}

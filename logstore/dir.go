@@ -71,6 +71,7 @@ type Dir struct {
 	ignoresCase bool // see Names
 	maxName     int
 	format4     atomic.Bool // see RecordSizes
+	lineages    atomic.Bool // see UseLineages
 	noFutures   atomic.Bool // the start has found no future log, and none was opened since
 	work        Work
 	lastConfig  atomic.Pointer[Config] // see share
@@ -89,6 +90,7 @@ type Dir struct {
 
 	manifest         manifestWriter
 	exportsCleanings atomic.Bool // a job of exportCleanings waits
+	savesLineages    atomic.Bool // a job of storeTerms waits
 
 	deletedTopics atomic.Pointer[func([16]byte) bool] // while a job of DeleteStraysLater waits
 

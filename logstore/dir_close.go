@@ -71,6 +71,7 @@ func (d *Dir) close() error {
 	if err := d.closeLogs(); err != nil {
 		return err
 	}
+	d.closeLineages()
 	if err := d.Checkpoint(); err != nil {
 		return err
 	}

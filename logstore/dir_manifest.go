@@ -21,6 +21,7 @@ type manifestWriter struct {
 	format5     atomic.Bool
 	voucher     string // see migrate.go; "" if there is none
 	first, size int64  // the ends of the first frame and of the last; 0: the file must be written anew
+	lost        bool   // this start has found it missing or damaged
 	torn        bool   // there can be bytes after `size`
 	slack       int64  // the file is rewritten at twice its first size, plus this
 }

@@ -8,6 +8,8 @@ import (
 	"path"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/internal/lineage"
 )
 
 // A log moves to another directory of the broker with the help of a future log (KIP-113). The future log is a copy in
@@ -137,6 +139,15 @@ func (l *Log) TruncateToPrefixOf(other *Log) error {
 		offsets, end := other.Offsets(), l.logEnd.Load()
 		if end < offsets.LogStart || l.Size() == 0 && l.logStart.Load() != offsets.LogStart {
 			return l.TruncateFullyAndStartAt(offsets.LogStart)
+		}
+		if agreed, next := lineage.Compare(l.Lineage(), other.Lineage()); next != lineage.NoTerms && l.Size() > 0 {
+			if agreed == end {
+				return nil
+			}
+			if err := l.TruncateTo(agreed); err != nil {
+				return err
+			}
+			continue
 		}
 		common := min(end, offsets.LogEnd)
 		if epoch, ok := l.LatestEpoch(); ok {

@@ -34,6 +34,9 @@ func (l *Log) load(clean, whole bool) error {
 	if err == nil {
 		err = l.loadSegments(f, whole)
 	}
+	if err == nil {
+		err = l.recoverLineage(&f)
+	}
 	if err != nil {
 		return err
 	}

@@ -28,6 +28,7 @@ type Log struct {
 	cfg           atomic.Pointer[Config]
 	removable     atomic.Pointer[Removable] // nil: no limit
 	epochs        epoch.Cache
+	terms         atomic.Pointer[terms] // nil: no lineage
 	purge         purgeState
 	cleanMu       sync.Mutex                         // held by a cleaning; taken before flushMu
 	flushMu       sync.Mutex                         // one flush or truncation at a time; taken before mu

@@ -62,7 +62,7 @@ func (d *Dir) loadCatalog() error {
 			return cmp.Or(err, d.checkFingerprints())
 		}
 		d.logger.Warn("the list of logs is rebuilt, and the logs are checked as after a crash", "file", d.file(manifestFile), "err", err)
-		if d.cleanShutdown = false; format5 {
+		if d.cleanShutdown, d.manifest.lost = false, true; format5 {
 			d.catalog.slot(topicPartition{topic: noLog}).Loss = "the list of logs"
 		}
 	} else if _, err := d.fs.Stat(d.file(manifestFile)); err == nil {

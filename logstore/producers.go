@@ -63,6 +63,9 @@ func (l *Log) AppendMarkerAfter(cut int64, m Marker, leaderEpoch int32) (AppendI
 		return AppendInfo{}, err
 	}
 	defer l.release()
+	if err := l.prepareTerm(leaderEpoch); err != nil {
+		return AppendInfo{}, err
+	}
 	info := AppendInfo{LogAppendTime: -1}
 	if cfg.LogAppendTime {
 		b.StampLogAppendTime(now)

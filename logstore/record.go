@@ -16,6 +16,7 @@ func (l *Log) restore(r manifest.Log) {
 	l.highWatermark.Store(r.HighWatermark)
 	l.cleanedTo.Store(cmp.Or(r.Cleaned, -1))
 	l.unproven.Store(cmp.Or(r.Unproven, math.MaxInt64))
+	l.restoreTerms(r.Terms)
 }
 
 // describe returns the record of a loaded log, without a fingerprint. It has only what is below the offset `flushed`.
@@ -31,7 +32,7 @@ func (l *Log) describe(flushed int64) (r manifest.Log, y manifest.Layout) {
 		y.Segments = describeSegments(*l.segments.Load(), r.Flushed)
 	}
 	y.Epochs = slices.DeleteFunc(l.epochs.Entries(), func(e epoch.Entry) bool { return e.Start >= r.Flushed })
-	r.Layout = y.Pack()
+	r.Layout, r.Terms = y.Pack(), l.terms.Load().get().Saved
 	return r, y
 }
 
@@ -69,7 +70,7 @@ func (l *Log) note() {
 		if now.Exists && (changed || r.Files == 0) {
 			*r = now
 		}
-		r.HighWatermark = l.Offsets().HighWatermark
+		r.HighWatermark, r.Terms = l.Offsets().HighWatermark, l.terms.Load().get().Saved
 	})
 }
 

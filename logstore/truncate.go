@@ -71,6 +71,7 @@ func (l *Log) TruncateTo(offset int64) error {
 	if err != nil {
 		return l.failed("truncate", err)
 	}
+	l.logger().Info("log is truncated", "offset", offset, "end", l.logEnd.Load())
 	// As in Kafka the log ends at the requested offset, even if a removed batch contained it.
 	l.logEnd.Store(offset)
 	l.cut.note(offset)
@@ -133,10 +134,12 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	}
 	// Write the new log start to disk first. If the old start were still on disk after a crash, it could be above the new
 	// log end. Then the restarted broker would empty the log, and lose the records that were appended after the truncation.
+	undo := l.emptyLineage(offset)
 	l.logStart.Store(offset)
 	l.highWatermark.Store(min(committed, offset))
 	if err := cmp.Or(l.dir.save(l), l.exportStart()); err != nil {
 		l.logStart.Store(start)
+		undo()
 		l.highWatermark.Store(committed)
 		return err
 	}
@@ -229,6 +232,7 @@ func (l *Log) beforeTruncation(offset int64) error {
 	if err := l.markChanged(); err != nil {
 		return err
 	}
+	l.endTerm()
 	// The records that are appended after the truncation have not been cleaned, so cleanedTo must not be above
 	// `offset`. A cleaning that is running now sets cleanedTo when it ends. truncatedTo is the upper limit for that
 	// value.

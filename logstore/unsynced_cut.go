@@ -16,6 +16,9 @@ func (c *unsyncedCut) note(offset int64) { c.next.Store(c.limit(offset) + 1) }
 // synced is called after a flush. The caller holds flushMu.
 func (c *unsyncedCut) synced() { c.next.Store(0) }
 
+// pending reports whether a power failure can undo a truncation.
+func (c *unsyncedCut) pending() bool { return c.next.Load() > 0 }
+
 // limit returns the log start that may be written to disk, if the log starts at the offset `start`.
 func (c *unsyncedCut) limit(start int64) int64 {
 	if next := c.next.Load(); next > 0 {

@@ -27,12 +27,13 @@ const (
 // ErrDamaged means that synced edits are missing or wrong.
 var ErrDamaged = errors.New("the manifest is damaged")
 
-// AppendEdit adds an edit. Without `layout` the log keeps its Layout, which can be long.
+// AppendEdit adds an edit. Without `layout` the log keeps its Layout and its Terms, which can be long.
 func AppendEdit(p []byte, topic string, partition int32, r Record, layout bool) []byte {
-	if !layout {
-		r.Layout = ""
+	long := ""
+	if layout {
+		long = r.Layout.withTerms(r.Terms)
 	}
-	for _, text := range [...]string{topic, string(r.Layout), r.Loss} {
+	for _, text := range [...]string{topic, long, r.Loss} {
 		p = append(appendInts(p, int64(len(text))), text...)
 	}
 	p = appendInts(p, int64(partition), bit(layout), bit(r.Exists), r.Start, r.Flushed, r.HighWatermark, r.Cleaned, r.Unproven, int64(r.Files))
@@ -75,13 +76,14 @@ func apply(edits []byte, find func(string, int32) *Record) bool {
 		if name := r.bytes(r.int()); string(name) != topic {
 			topic = unique.Make(string(name)).Value()
 		}
-		layout, loss := Packed(r.bytes(r.int())), string(r.bytes(r.int()))
+		layout, terms, err := splitTerms(r.bytes(r.int()))
+		loss := string(r.bytes(r.int()))
 		to := find(topic, int32(r.natural()))
-		if to == nil {
+		if to == nil || err != nil {
 			return false
 		}
 		if to.Loss = loss; r.int() == 1 {
-			to.Layout = layout
+			to.Layout, to.Terms = layout, terms
 		}
 		to.Exists, to.Start, to.Flushed, to.HighWatermark = r.int() == 1, r.natural(), r.natural(), r.natural()
 		to.Cleaned, to.Unproven, to.Files = r.natural(), r.natural(), uint64(r.int())

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"blumfeld/internal/lineage"
 	"blumfeld/logstore/epoch"
 )
 
@@ -30,7 +31,8 @@ func replay(p []byte) (map[key]*Record, int, error) {
 
 func example() Record {
 	y := Layout{Segments: []Segment{{5, 100, Unknown, 7, true}}, Epochs: []epoch.Entry{{Epoch: 1, Start: 5}}, Bare: true}
-	return Record{Log{true, [16]byte{1}, 5, 9, 8, 6, 7, math.MaxUint64, y.Pack()}, [16]byte{2}, "lost"}
+	terms := lineage.Saved{Lineage: lineage.Lineage("").With(lineage.Term{ID: 3, Epoch: 1}), Open: true}
+	return Record{Log{true, [16]byte{1}, 5, 9, 8, 6, 7, math.MaxUint64, y.Pack(), terms}, [16]byte{2}, "lost"}
 }
 
 // An interrupted edit does not count. A synced one counts, or the manifest is damaged.

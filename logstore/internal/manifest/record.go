@@ -3,6 +3,7 @@ package manifest
 import (
 	"encoding/binary"
 
+	"blumfeld/internal/lineage"
 	"blumfeld/logstore/epoch"
 )
 
@@ -23,6 +24,7 @@ type Log struct {
 	// Files is a fingerprint of the folder, or 0. While it matches, the record describes the whole log, which ends at Flushed.
 	Files  uint64
 	Layout Packed
+	Terms  lineage.Saved
 }
 
 // Layout has the flushed segments of a log, and their leader epochs.
@@ -73,6 +75,35 @@ func (p Packed) Unpack() Layout {
 		return Layout{}
 	}
 	return y
+}
+
+// withTerms returns the layout, and after it the lineage. A version of format 5 reads only the layout, and drops the rest when it changes
+// the log. So it can take over the directory after a restore, and leaves no lineage behind that is out of date.
+func (p Packed) withTerms(s lineage.Saved) string {
+	if s.Lineage == "" {
+		return string(p)
+	}
+	if p == "" {
+		p = Layout{}.Pack()
+	}
+	return string(appendInts([]byte(p), bit(s.Open))) + string(s.Lineage)
+}
+
+// splitTerms undoes withTerms.
+func splitTerms(text []byte) (_ Packed, s lineage.Saved, err error) {
+	r := reader{rest: text}
+	r.int()
+	r.int()
+	for n := 5*r.natural() + 2*r.natural(); n > 0 && !r.bad; n-- {
+		r.int()
+	}
+	if r.bad || len(r.rest) == 0 {
+		return Packed(text), s, nil
+	}
+	layout := Packed(text[:len(text)-len(r.rest)])
+	s.Open = r.int() == 1
+	s.Lineage, err = lineage.Parse(r.rest)
+	return layout, s, err
 }
 
 // Bytes returns the size of all segments.
