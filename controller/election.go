@@ -125,6 +125,9 @@ func changePartition(p metadata.PartitionState, c partitionChange) (metadata.Par
 		}
 		next.LeaderEpoch++
 	}
+	if unclean {
+		next.UncleanEpoch = next.LeaderEpoch
+	}
 	if replicaLeft && p.Copy != nil {
 		next.Copy = new(*p.Copy)
 		next.Copy.Uncleared = without(p.Copy.Uncleared, func(id int32) bool { return !slices.Contains(next.Replicas, id) })

@@ -44,6 +44,7 @@ func (c *Controller) moveTier(ctx context.Context, topic [16]byte, partition, ep
 			p.LeaderEpoch, p.PartitionEpoch = nextEpoch, p.PartitionEpoch+1
 			if alone {
 				p.ISR, p.ELR, p.ELRMin, p.LastKnownELR, p.Crashed = []int32{p.Leader}, nil, 0, nil, nil
+				p.UncleanEpoch = nextEpoch
 			}
 			ops = append(ops, store.Put(key, p.Encode()))
 		}

@@ -85,6 +85,7 @@ func skipLostChanges(ctx context.Context, s store.Store, me config.Voter, now ti
 		for i, p := range t.Partitions {
 			if !p.Damaged {
 				p.LeaderEpoch, p.PartitionEpoch = p.LeaderEpoch+metadata.EpochGap, p.PartitionEpoch+metadata.EpochGap
+				p.UncleanEpoch = p.LeaderEpoch
 				ops = append(ops, store.Put(metadata.PartitionKey(t.ID, int32(i)), p.Encode()))
 			}
 		}

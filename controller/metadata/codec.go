@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"blumfeld/internal/lineage"
 )
 
 // Values have the wire format of protocol buffers. Integers are zigzag varints (sint64), lists of integers are packed,
@@ -90,6 +92,8 @@ func decode(message []byte, targets into) error {
 			*to = append(*to, string(f.bytes))
 		case *[]byte:
 			*to = slices.Clone(f.bytes)
+		case *lineage.Lineage:
+			*to, f.err = lineage.Parse(f.bytes)
 		case *[16]byte:
 			*to = f.id()
 		case func(int32):

@@ -47,8 +47,11 @@ type PartitionState struct {
 	Leader         int32 // NoLeader: the partition is offline
 	LeaderEpoch    int32 // grows with every election, and when a replica leaves the partition
 	PartitionEpoch int32 // grows with every change of this state
-	Replicas       []int32
-	ISR            []int32
+	// UncleanEpoch is the last leader epoch whose leader may have lacked committed records: after an unclean election, a crash of all
+	// replicas or a restore. Each leader since has had all committed records of this epoch and of later ones. Before Format6 it can fall to 0.
+	UncleanEpoch int32
+	Replicas     []int32
+	ISR          []int32
 	// Recovering is Kafka's LeaderRecoveryState. An unclean election sets it, and the new leader clears it after the
 	// recovery.
 	Recovering bool
@@ -114,7 +117,7 @@ type Offer struct {
 
 // Equal reports whether two states are the same. It ignores ModRevision and Damaged.
 func (p PartitionState) Equal(q PartitionState) bool {
-	return p.Leader == q.Leader && p.LeaderEpoch == q.LeaderEpoch && p.PartitionEpoch == q.PartitionEpoch &&
+	return p.Leader == q.Leader && p.LeaderEpoch == q.LeaderEpoch && p.PartitionEpoch == q.PartitionEpoch && p.UncleanEpoch == q.UncleanEpoch &&
 		p.History == q.History && p.Recovering == q.Recovering && p.Automatic == q.Automatic && slices.Equal(p.Replicas, q.Replicas) && slices.Equal(p.ISR, q.ISR) &&
 		slices.Equal(p.ELR, q.ELR) && p.ELRMin == q.ELRMin && slices.Equal(p.LastKnownELR, q.LastKnownELR) &&
 		slices.Equal(p.Adding, q.Adding) && slices.Equal(p.Removing, q.Removing) && slices.Equal(p.BeganEmpty, q.BeganEmpty) &&

@@ -64,6 +64,9 @@ func (p PartitionState) Encode() []byte {
 		m = appendInt(m, 4, o.End)
 		b = appendBytes(b, 15, appendInt(m, 5, o.Start))
 	}
+	if p.UncleanEpoch != 0 {
+		b = appendInt(b, 19, int64(p.UncleanEpoch))
+	}
 	if p.History != 0 {
 		b = appendInt(b, 18, p.History)
 	}
@@ -116,6 +119,8 @@ func decodePartitionState(v []byte, rev int64) (p PartitionState, err error) {
 			p.Copy, f.err = decodeCopy(f.bytes)
 		case 18:
 			p.History = f.int64()
+		case 19:
+			p.UncleanEpoch = f.int32()
 		}
 	}
 	if p.ISR == nil {

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"blumfeld/controller/store"
+	"blumfeld/internal/lineage"
 	"blumfeld/internal/tier"
 )
 
@@ -97,6 +98,10 @@ func (i *Image) SetTierIn(e Edition, partition int32, p tier.Pointer) (store.Con
 			value = appendInt(value, protowire.Number(n), int64(*v))
 		case *int64:
 			value = appendInt(value, protowire.Number(n), *v)
+		case *lineage.Lineage:
+			if *v != "" {
+				value = appendBytes(value, protowire.Number(n), []byte(*v))
+			}
 		}
 	}
 	return cond, store.Put(key, value)
@@ -107,7 +112,7 @@ func pointerFields(p *tier.Pointer, crc, history *int64) into {
 		1: &p.Stamp.Generation, 2: &p.Stamp.LeaderEpoch, 3: &p.Stamp.BrokerEpoch, 4: &p.Stamp.Sequence,
 		5: &p.Off, 6: &p.Start, 7: &p.Adopted, 8: &p.Fork, 9: &p.Borrowed,
 		10: &p.Base, 11: &p.End, 12: &p.Bytes, 13: &p.Time, 14: &p.First.Base, 15: &p.First.End, 16: &p.First.Bytes, 17: &p.First.Time,
-		18: &p.FirstEpoch, 19: &p.LastEpoch, 20: crc, 21: &p.Complete, 22: &p.Cold.End, 23: &p.Cold.Time, 24: history,
+		18: &p.FirstEpoch, 19: &p.LastEpoch, 20: crc, 21: &p.Complete, 22: &p.Cold.End, 23: &p.Cold.Time, 24: history, 25: &p.Lineage,
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"blumfeld/internal/bucket"
+	"blumfeld/internal/lineage"
 )
 
 const (
@@ -14,6 +15,8 @@ const (
 	ChunkBytes = 1 << 20
 	// maxBatchBytes bounds what a damaged manifest can make a reader allocate.
 	maxBatchBytes = 1 << 30
+	// pointerTerms keeps the pointer small. A log that shares none of these terms is far behind.
+	pointerTerms = 8
 )
 
 // Manifest lists the objects of a partition. They cover all offsets from Start to End.
@@ -28,6 +31,8 @@ type Manifest struct {
 	Producer int64   `json:"producer"` // no batch has a higher producer id
 	Epochs   []Epoch `json:"epochs"`
 	Entries  []Entry `json:"entries"`
+
+	Lineage lineage.Lineage `json:"lineage,omitempty"` // of the log at the last upload; from format 6 on
 }
 
 // Epoch is a leader epoch and its first offset.
@@ -108,7 +113,7 @@ func (m *Manifest) RaiseStart(start int64) (dropped []Entry) {
 		m.Epochs = m.Epochs[1:]
 	}
 	if len(m.Entries) == 0 {
-		m.Epochs = nil
+		m.Epochs, m.Lineage = nil, ""
 	}
 	return dropped
 }
@@ -118,7 +123,7 @@ func (m *Manifest) summary() Summary {
 	if len(m.Entries) > 0 {
 		s.Span, s.First = Page(m.Stamp, m.Entries).Span, m.Entries[0].Span
 	}
-	s.Base, s.End = m.Start, m.End
+	s.Base, s.End, s.Lineage = m.Start, m.End, m.Lineage.Newest(pointerTerms)
 	return s
 }
 

@@ -1,5 +1,7 @@
 package tier
 
+import "blumfeld/internal/lineage"
+
 // Pointer is what the metadata knows about the tier of a partition. It is enough to lead while the bucket is down.
 type Pointer struct {
 	Stamp Stamp // of the manifest; zero if there is none yet
@@ -35,8 +37,9 @@ type Summary struct {
 	Span
 	First                 Span // the oldest entry, which retention drops next
 	FirstEpoch, LastEpoch int32
-	LastCRC               uint32 // of the last batch
-	Complete              int64  // the bucket has all records that were stable at this time; 0: unknown
+	LastCRC               uint32          // of the last batch
+	Complete              int64           // the bucket has all records that were stable at this time; 0: unknown
+	Lineage               lineage.Lineage // the newest terms
 }
 
 // Span is a run of batches.

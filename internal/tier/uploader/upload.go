@@ -54,6 +54,7 @@ func (w *epochWorker) upload(ctx context.Context, v view, m *tier.Manifest) (int
 	}); err != nil {
 		return 0, err
 	}
+	next.Lineage = log.Lineage().Lineage.Before(next.End)
 	if !w.p.LedLast(w.epoch) { // a follower's log can change below its old last stable offset
 		return 0, errOvertaken
 	}
