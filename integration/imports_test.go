@@ -50,7 +50,7 @@ var allowed = map[string][]string{
 	"internal/kafka/clientconfig": {"broker/config", "security/certs"},
 	"internal/mirror/source":      {"broker/config", "broker/network", "internal/kafka/clientconfig", "internal/mirror", "protocol", "security/certs", "security/jaas", "security/login", "security/oauth", "security/sasl"},
 	"internal/mirror/copier":      {"broker/replica", "controller", "controller/metadata", "internal/mirror", "protocol/batch"},
-	"internal/tier":               {"internal/bucket"},
+	"internal/tier":               {"internal/lineage", "internal/bucket"},
 	"internal/tier/reader":        {"broker/replica", "internal/bucket", "internal/tier", "logstore", "protocol/batch"},
 	"internal/mirror/manager":     {"broker/config", "broker/peer", "broker/replica", "controller", "controller/metadata", "controller/store", "internal/kafka/listoffsets", "internal/mirror", "internal/mirror/copier", "internal/mirror/source", "internal/kafka/rpc", "security/acl"},
 	"internal/tier/snapshots":     {"broker/config", "broker/registry", "broker/replica", "broker/share", "broker/share/state", "controller", "controller/metadata", "controller/store", "internal/bucket", "internal/tier", "internal/tier/catalog", "protocol/batch"},
@@ -62,14 +62,14 @@ var allowed = map[string][]string{
 	"internal/lib/histogram":      {},
 	"internal/lib/units":          {},
 	"internal/version":            {},
-	"broker/api":                  {"internal/tier/uploader", "internal/fault/injector", "internal/fault", "internal/doctor/evidence", "internal/doctor", "broker/config", "broker/internal/pace", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/kafka/listoffsets", "internal/kafka/rpc", "internal/status/degraded", "internal/version", "internal/kafka/wire", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
-	"broker/replica":              {"internal/tier", "internal/doctor/writetimes", "broker/replica/follow", "broker/replica/isr", "controller/metadata", "logstore", "protocol/batch"},
+	"broker/api":                  {"internal/lineage", "internal/replication", "internal/tier/uploader", "internal/fault/injector", "internal/fault", "internal/doctor/evidence", "internal/doctor", "broker/config", "broker/internal/pace", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/kafka/listoffsets", "internal/kafka/rpc", "internal/status/degraded", "internal/version", "internal/kafka/wire", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
+	"broker/replica":              {"internal/lineage", "internal/replication", "internal/tier", "internal/doctor/writetimes", "broker/replica/follow", "broker/replica/isr", "controller/metadata", "logstore", "protocol/batch"},
 	"broker/offsetlog":            {"broker/replica", "controller/group", "controller/metadata", "logstore", "protocol/batch"},                        // offsetlog stores the committed offsets of groups in partitions
 	"broker/markers":              {"broker/peer", "broker/replica", "controller/group", "controller/metadata", "controller/store", "controller/txn"}, // markers writes the end of a transaction to partitions and groups
 	"broker/config":               {"internal/bucket", "internal/lib/spelling", "internal/lib/textfile", "security/acl", "security/certs", "security/jaas", "security/login", "security/oauth", "security/quota", "security/sasl", "security/token"},
 	"broker/config/provider":      {"broker/config", "internal/lib/textfile"}, // apart from config, which reads no files: only cli may resolve placeholders
 	"broker/network":              {},
-	"broker/fetcher":              {"broker/config", "broker/peer", "broker/replica", "broker/throttle", "controller/metadata"},                                                                                                                                                                                                                                                                                                                         // fetcher copies records from leaders to followers: the package replica has the followers, metadata names the leaders, and peer has the connections; config declares the property that throttles a follower
+	"broker/fetcher":              {"internal/lineage", "internal/replication", "broker/config", "broker/peer", "broker/replica", "broker/throttle", "controller/metadata"},                                                                                                                                                                                                                                                                             // fetcher copies records from leaders to followers: the package replica has the followers, metadata names the leaders, and peer has the connections; config declares the property that throttles a follower
 	"broker/search":               {"broker/internal/committed", "broker/internal/readable", "broker/replica", "logstore", "protocol/batch", "schema", "schema/codec"},                                                                                                                                                                                                                                                                                  // search reads the batches of partitions like a consumer
 	"broker/share":                {},                                                                                                                                                                                                                                                                                                                                                                                                                   // share owns the rules by which the members of a share group get records; it uses no logs and no clock
 	"broker/share/state":          {"broker/share", "protocol/batch"},                                                                                                                                                                                                                                                                                                                                                                                   // state owns the state of share partitions, and the format of the records that store it; it uses no logs and no clock
@@ -103,6 +103,8 @@ var allowed = map[string][]string{
 	// The pure parts of replication: the rules for the log of a follower, and the leader's view of its followers.
 	"broker/replica/follow": {},
 	"broker/replica/isr":    {},
+	"internal/lineage":      {},
+	"internal/replication":  {"broker/replica/follow", "controller/metadata", "internal/kafka/wire", "internal/lineage", "internal/tier", "logstore", "protocol/batch"}, // only for their types
 	// schema decodes the values of producers that use a schema registry.
 	"schema":                   {"schema/avro", "schema/codec", "schema/jsonschema", "schema/protobuf"},
 	"schema/registry":          {"schema"},
@@ -137,7 +139,7 @@ var allowed = map[string][]string{
 	"cli/kafkatools":        {"admin", "cli/call", "cli/records", "cli/terminal", "internal/version"}, // Kafka's console tools are other flags for produce and consume
 
 	"controller":                 {"internal/tier", "controller/liveness", "controller/metadata", "controller/store", "internal/kafka/wire", "security/acl", "security/quota", "security/sasl", "security/token"}, // controller creates topics, elects leaders and changes configurations
-	"controller/metadata":        {"internal/tier", "controller/store", "internal/status/degraded", "security/acl", "security/quota", "security/sasl", "security/token"},                                          // metadata owns the metadata in memory, and its keys and values in the store
+	"controller/metadata":        {"internal/lineage", "internal/tier", "controller/store", "internal/status/degraded", "security/acl", "security/quota", "security/sasl", "security/token"},                      // metadata owns the metadata in memory, and its keys and values in the store
 	"controller/store":           {},                                                                                                                                                                              // store owns the Store interface and a store in memory
 	"controller/store/storetest": {"controller/store"},                                                                                                                                                            // storetest owns the tests that every Store passes
 	"controller/etcd":            {"controller/etcd/kv", "controller/store", "internal/lib/atomicfile"},
@@ -182,7 +184,7 @@ var allowed = map[string][]string{
 	"broker/door":        {"broker/api", "broker/config", "controller/metadata", "protocol", "security/acl", "security/certs", "security/oauth", "security/sasl", "security/token"},
 	"integration/secure": {},
 
-	"logstore":            {"logstore/checkpoint", "logstore/compact", "logstore/epoch", "logstore/index", "logstore/internal/manifest", "logstore/producer", "logstore/vfs", "protocol/batch"},
+	"logstore":            {"internal/lineage", "logstore/checkpoint", "logstore/compact", "logstore/epoch", "logstore/index", "logstore/internal/manifest", "logstore/producer", "logstore/vfs", "protocol/batch"},
 	"logstore/checkpoint": {}, // checkpoint owns the text format that the offsets of a directory and the leader epochs share
 	"logstore/epoch":      {"logstore/checkpoint"},
 	"logstore/index":      {"logstore/vfs", "protocol/batch"}, // an index is too large for memory, so it reads and writes its file itself
@@ -190,7 +192,7 @@ var allowed = map[string][]string{
 	"logstore/compact":    {"protocol/batch"},                 // compact owns the rules of compaction; it uses no files
 	"logstore/vfs":        {"internal/lib/atomicfile"},
 
-	"logstore/internal/manifest": {"logstore/epoch"},
+	"logstore/internal/manifest": {"internal/lineage", "logstore/epoch"},
 	"protocol":                   {"internal/kafka/wire"},
 	"protocol/batch":             {},
 	"protocol/layoutgen":         {}, // layoutgen runs in go generate
@@ -230,7 +232,7 @@ var allowed = map[string][]string{
 	"compat/console/cluster": {"integration/process"}, // it starts the brokers for the tests in a browser
 
 	// sim runs several brokers in one goroutine. So it connects the parts of a broker itself, like the package broker.
-	"integration/sim": {"internal/bucket", "internal/bucket/buckettest", "internal/tier", "internal/tier/catalog", "internal/tier/identity", "internal/tier/uploader", "internal/tier/reader", "broker/api", "broker/balance", "broker/cluster/member", "broker/config", "broker/fetcher", "broker/inventory", "broker/replica", "broker/throttle", "controller", "controller/liveness", "controller/metadata", "controller/store", "internal/status/degraded", "logstore", "logstore/vfs", "protocol", "protocol/batch"},
+	"integration/sim": {"internal/lineage", "internal/replication", "internal/bucket", "internal/bucket/buckettest", "internal/tier", "internal/tier/catalog", "internal/tier/identity", "internal/tier/uploader", "internal/tier/reader", "broker/api", "broker/balance", "broker/cluster/member", "broker/config", "broker/fetcher", "broker/inventory", "broker/replica", "broker/throttle", "controller", "controller/liveness", "controller/metadata", "controller/store", "internal/status/degraded", "logstore", "logstore/vfs", "protocol", "protocol/batch"},
 
 	// kafkatest runs a broker inside the tests of Blumfeld's users. So it configures the package broker, like cli.
 	// The metadata is in the store in memory: users of kafkatest must not need etcd.

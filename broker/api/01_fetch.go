@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/replica"
+	"blumfeld/internal/replication"
 	"blumfeld/security/acl"
 	"blumfeld/security/quota"
 )
@@ -59,8 +60,8 @@ func fetch(_ context.Context, d *Deps, r *Request) Reply {
 	return Reply{Wait: op.wait}
 }
 
-func (o *fetchOp) terms() fetchTerms {
-	t := fetchTerms{access: o.r.Access, follower: o.follower, rack: o.rack, version: o.r.Version, readCommitted: o.readCommitted}
+func (o *fetchOp) scope() fetchScope {
+	t := fetchScope{access: o.r.Access, follower: o.follower, rack: o.rack, version: o.r.Version, readCommitted: o.readCommitted}
 	if o.follower.id >= 0 {
 		b, _ := o.d.Controller.Image().Broker(o.follower.id)
 		t.registration = b.Epoch
@@ -272,6 +273,7 @@ func (o *fetchOp) params(w *fetchPartition) replica.FetchParams {
 		Waited:             o.waited,
 		CurrentLeaderEpoch: w.currentLeaderEpoch,
 		LastFetchedEpoch:   w.lastFetchedEpoch,
+		Term:               w.term,
 	}
 }
 
@@ -447,6 +449,7 @@ func (o *fetchOp) describe(w *fetchPartition, f *fetched, leaders *newLeaders) k
 	if f.partition != nil || p.ErrorCode == kerr.InconsistentTopicID.Code {
 		p.AbortedTransactions = nil // as in Kafka, the partition of an existing topic name has null here, not an empty list
 	}
+	replication.SetLeader(&p, f.result.Lineage)
 	if f.err != nil {
 		if o.follower.id >= 0 && (p.ErrorCode == kerr.OffsetOutOfRange.Code || p.ErrorCode == kerr.OffsetMovedToTieredStorage.Code) {
 			// If the leader has deleted the records at the follower's offset, the follower restarts its log at the

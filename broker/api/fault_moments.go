@@ -86,7 +86,7 @@ func (q *requestFaults) beforeRecords(o *fetchOp) {
 	}
 }
 
-// woken ends the wait of a fetch. The next one shows its resting partitions to the new rule; see fetchTerms.
+// woken ends the wait of a fetch. The next one shows its resting partitions to the new rule; see fetchScope.
 func (q *requestFaults) woken() <-chan struct{} {
 	if q == nil {
 		return nil

@@ -11,6 +11,8 @@ import (
 
 	"blumfeld/broker/replica"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/lineage"
+	"blumfeld/internal/replication"
 )
 
 // Session epochs with a special meaning (KIP-227).
@@ -63,7 +65,7 @@ type fetchSession struct {
 
 	mu    sync.Mutex
 	epoch int32 // the epoch of the next request
-	terms fetchTerms
+	scope fetchScope
 	byKey map[sessionKey]*cachedPartition
 	due   []*cachedPartition // all that do not rest, and some that have begun to rest since the last request
 	watch *replica.Watch
@@ -117,23 +119,24 @@ type fetchFrom struct {
 	maxBytes           int32
 	currentLeaderEpoch int32
 	lastFetchedEpoch   int32
+	term               lineage.ID
 }
 
-func fetchFromOf(p *kmsg.FetchRequestTopicPartition) fetchFrom {
+func fetchFromOf(p *kmsg.FetchRequestTopicPartition, terms *replication.Terms) fetchFrom {
 	// Every negative epoch means "no epoch".
-	return fetchFrom{p.FetchOffset, p.LogStartOffset, p.PartitionMaxBytes, max(p.CurrentLeaderEpoch, -1), p.LastFetchedEpoch}
+	return fetchFrom{p.FetchOffset, p.LogStartOffset, p.PartitionMaxBytes, max(p.CurrentLeaderEpoch, -1), p.LastFetchedEpoch, terms.Next(p)}
 }
 
 // begin finds or opens the session of o, and sets the partitions that o has to read. Errors: FETCH_SESSION_ID_NOT_FOUND,
 // INVALID_FETCH_SESSION_EPOCH, FETCH_SESSION_TOPIC_ID_ERROR.
 func (c *FetchSessions) begin(o *fetchOp, in *kmsg.FetchRequest) error {
-	principal, image, terms := o.r.Principal, o.d.Partitions.Image(), o.terms()
+	principal, image, scope := o.r.Principal, o.d.Partitions.Image(), o.scope()
 	if in.Version < 7 || in.SessionEpoch == initialEpoch || in.SessionEpoch == finalEpoch {
 		if in.Version >= 7 {
 			c.drop(in.SessionID, principal)
 		}
 		if in.Version >= 7 && in.SessionEpoch == initialEpoch {
-			o.session = c.open(principal, in, terms)
+			o.session = c.open(principal, in, scope)
 		}
 		if o.session == nil {
 			o.wanted = resolve(in, image)
@@ -159,7 +162,7 @@ func (c *FetchSessions) begin(o *fetchOp, in *kmsg.FetchRequest) error {
 		return kerr.FetchSessionTopicIDError
 	}
 	s.epoch = nextEpoch(s.epoch)
-	s.update(in, terms)
+	s.update(in, scope)
 	if len(s.byKey) == 0 {
 		// The session has no partitions left, so it ends. The response has no session id.
 		c.drop(s.id, principal)
@@ -216,12 +219,12 @@ func (c *FetchSessions) remove(s *fetchSession) {
 
 // open opens a session for a full request. It returns nil if the request has no partitions,
 // or if the cache is full and all its sessions were used less than minEvictionAge ago.
-func (c *FetchSessions) open(principal string, in *kmsg.FetchRequest, terms fetchTerms) *fetchSession {
+func (c *FetchSessions) open(principal string, in *kmsg.FetchRequest, scope fetchScope) *fetchSession {
 	s := &fetchSession{
 		owner: principal, usesIDs: in.Version >= 13, epoch: initialEpoch + 1, full: true,
 		byKey: make(map[sessionKey]*cachedPartition), watch: new(replica.Watch),
 	}
-	s.update(in, terms)
+	s.update(in, scope)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.now()
@@ -300,12 +303,12 @@ func resolve(in *kmsg.FetchRequest, image *metadata.Image) []fetchPartition {
 	for i := range in.Topics {
 		n += len(in.Topics[i].Partitions)
 	}
-	out := make([]fetchPartition, 0, n)
+	out, terms := make([]fetchPartition, 0, n), replication.TermsOf(in)
 	for i := range in.Topics {
 		t := &in.Topics[i]
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
-			out = append(out, want(t.Topic, t.TopicID, in.Version >= 13, p.Partition, fetchFromOf(p), image))
+			out = append(out, want(t.Topic, t.TopicID, in.Version >= 13, p.Partition, fetchFromOf(p, &terms), image))
 		}
 	}
 	return out

@@ -11,6 +11,7 @@ import (
 	"blumfeld/broker/replica"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/fault/injector"
+	"blumfeld/internal/replication"
 )
 
 // A request of a session reads only the partitions that are due. A partition that had nothing to say in a response rests in the session's
@@ -42,8 +43,8 @@ func (c *cachedPartition) sent(p *kmsg.FetchResponseTopicPartition) {
 	c.highWatermark, c.logStart, c.failed = p.HighWatermark, p.LogStartOffset, p.ErrorCode != 0
 }
 
-// fetchTerms is everything outside a partition that decides its response. If a request has other terms than the one before, no partition rests.
-type fetchTerms struct {
+// fetchScope is everything outside a partition that decides its response. If a request has another scope than the one before, no partition rests.
+type fetchScope struct {
 	access        Access
 	follower      follower
 	registration  int64 // the broker epoch of the follower, according to the metadata
@@ -56,13 +57,14 @@ type fetchTerms struct {
 // The caller of the methods below holds s.mu, unless s is new and not in the cache yet.
 
 // update applies the partitions that a request adds, changes and forgets.
-func (s *fetchSession) update(in *kmsg.FetchRequest, terms fetchTerms) {
-	if terms != s.terms {
-		s.terms = terms
+func (s *fetchSession) update(in *kmsg.FetchRequest, scope fetchScope) {
+	if scope != s.scope {
+		s.scope = scope
 		for _, c := range s.byKey {
 			s.wake(c)
 		}
 	}
+	terms := replication.TermsOf(in)
 	for i := range in.Topics {
 		t := &in.Topics[i]
 		for j := range t.Partitions {
@@ -75,7 +77,7 @@ func (s *fetchSession) update(in *kmsg.FetchRequest, terms fetchTerms) {
 				s.byKey[key] = c
 				s.size += key.size()
 			}
-			c.want = fetchFromOf(p)
+			c.want = fetchFromOf(p, &terms)
 			s.wake(c)
 		}
 	}

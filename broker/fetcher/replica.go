@@ -1,6 +1,12 @@
 package fetcher
 
-import "blumfeld/broker/replica"
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/broker/replica"
+	"blumfeld/internal/replication"
+)
 
 // Position is the place in a leader's log at which a follower continues.
 type Position = replica.Position
@@ -27,7 +33,55 @@ type compacted interface {
 	CheckPurges(leaderEpoch int32, leader replica.Purge, logStart int64) error
 }
 
-var _ compacted = (*replica.Partition)(nil)
+// nextPosition and take let a [replica.Partition] compare terms. Another Replica knows only leader epochs.
+func nextPosition(r Replica) (Position, bool) {
+	if p, ok := r.(*replica.Partition); ok {
+		return p.NextPosition()
+	}
+	return r.NextFetch()
+}
+
+func take(r Replica, asked Position, in *kmsg.FetchResponseTopicPartition) error {
+	a, err := answerOf(in)
+	switch p, ok := r.(*replica.Partition); {
+	case err != nil:
+		return err
+	case ok:
+		return p.Take(asked, a)
+	case a.OutOfRange:
+		return r.Restart(asked.LeaderEpoch, a.LogStart)
+	case a.Diverging != nil:
+		err = r.Diverged(asked.LeaderEpoch, a.Diverging.Epoch, a.Diverging.EndOffset)
+	}
+	if c, ok := r.(compacted); ok && err == nil && (len(a.Records) > 0 || a.Diverging != nil) {
+		err = c.CheckPurges(asked.LeaderEpoch, a.Purged, a.LogStart)
+	}
+	if err != nil {
+		return err
+	}
+	return r.AppendFetched(asked.LeaderEpoch, a.Records, a.HighWatermark, a.LogStart)
+}
+
+func answerOf(in *kmsg.FetchResponseTopicPartition) (a replication.Answer, err error) {
+	a.HighWatermark, a.LogStart = in.HighWatermark, in.LogStartOffset
+	switch refusal := kerr.TypedErrorForCode(in.ErrorCode); {
+	case refusal == kerr.OffsetOutOfRange && a.LogStart >= 0:
+		a.OutOfRange = true
+	case refusal == kerr.OffsetMovedToTieredStorage && a.LogStart >= 0 && len(in.RecordBatches) > 0:
+		a.OutOfRange, a.Producers = true, in.RecordBatches
+	case refusal != nil:
+		return a, refusal
+	case in.DivergingEpoch.Epoch >= 0:
+		a.Diverging = &replica.EpochEnd{Epoch: in.DivergingEpoch.Epoch, EndOffset: in.DivergingEpoch.EndOffset}
+	default:
+		a.Records = in.RecordBatches
+	}
+	if id := in.SnapshotID; id.EndOffset > 0 {
+		a.Purged = replica.Purge{End: id.EndOffset, Stamp: id.Epoch}
+	}
+	a.Leader, err = replication.LeaderOf(in)
+	return a, err
+}
 
 // partitionKey identifies a partition. A topic that was deleted and created again has another id.
 type partitionKey struct {

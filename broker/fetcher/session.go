@@ -12,6 +12,8 @@ import (
 	"blumfeld/broker/replica"
 	"blumfeld/broker/throttle"
 	"blumfeld/internal/lib/backoff"
+	"blumfeld/internal/lineage"
+	"blumfeld/internal/replication"
 )
 
 // Versions of Fetch that the fetcher can use. Version 15 brought the broker epoch (KIP-903).
@@ -220,6 +222,7 @@ func (s *Session) Request(now time.Time, brokerEpoch int64) (*kmsg.FetchRequest,
 		wait = min(wait, max(minSaveWait, now.Sub(s.unsavedSince)))
 	}
 	s.sizer.asked = now
+	replication.SetTerms(req, func(topic [16]byte, partition int32) lineage.ID { return s.known[partitionKey{topic, partition}].Term })
 	req.Version = highestFetch
 	req.ReplicaState.ID, req.ReplicaState.Epoch = s.nodeID, brokerEpoch
 	req.MaxWaitMillis = int32((wait + time.Millisecond - 1) / time.Millisecond)
@@ -263,7 +266,7 @@ func (s *Session) next(k partitionKey, now time.Time) (next Position, ok bool) {
 			return next, false
 		}
 	}
-	if next, ok = p.replica.NextFetch(); !ok {
+	if next, ok = nextPosition(p.replica); !ok {
 		// Perhaps this replica was deleted, and the partition has a new one. This happens if a reassignment removes the replica and adds it
 		// again between two requests. The session sees only the second change. So it opens the replica again after the pause.
 		p.replica = nil
@@ -338,7 +341,7 @@ func (s *Session) Receive(now time.Time, answer *kmsg.FetchResponse) (failures [
 			if got := len(t.Partitions[j].RecordBatches); got > 0 {
 				p.grown = int32(growth * float64(got))
 			}
-			err := p.take(asked.LeaderEpoch, &t.Partitions[j])
+			err := take(p.replica, asked, &t.Partitions[j])
 			if err == nil {
 				p.pauses.Reset()
 				continue
@@ -365,35 +368,4 @@ func (s *Session) Receive(now time.Time, answer *kmsg.FetchResponse) (failures [
 		s.epoch++
 	}
 	return failures, nil
-}
-
-// take passes the answer for one partition to the replica. leaderEpoch is the epoch of the request.
-func (p *partition) take(leaderEpoch int32, a *kmsg.FetchResponseTopicPartition) error {
-	tiered, _ := p.replica.(*replica.Partition)
-	switch err := kerr.TypedErrorForCode(a.ErrorCode); {
-	case err == kerr.OffsetOutOfRange && a.LogStartOffset >= 0:
-		return p.replica.Restart(leaderEpoch, a.LogStartOffset)
-	case err == kerr.OffsetMovedToTieredStorage && a.LogStartOffset >= 0 && len(a.RecordBatches) > 0 && tiered != nil:
-		return tiered.RestartFromTier(leaderEpoch, a.LogStartOffset, a.RecordBatches)
-	case err != nil:
-		return err
-	}
-	if d := a.DivergingEpoch; d.Epoch >= 0 {
-		if err := p.replica.Diverged(leaderEpoch, d.Epoch, d.EndOffset); err != nil {
-			return err
-		}
-		// The leader sends the high watermark and the log start only when they have changed, so it will not repeat them. The
-		// replica has to take them over now. It appends no records.
-		a.RecordBatches = nil
-	}
-	if r, ok := p.replica.(compacted); ok && (len(a.RecordBatches) > 0 || a.DivergingEpoch.Epoch >= 0) {
-		var purged replica.Purge
-		if id := a.SnapshotID; id.EndOffset > 0 {
-			purged = replica.Purge{End: id.EndOffset, Stamp: id.Epoch}
-		}
-		if err := r.CheckPurges(leaderEpoch, purged, a.LogStartOffset); err != nil {
-			return err
-		}
-	}
-	return p.replica.AppendFetched(leaderEpoch, a.RecordBatches, a.HighWatermark, a.LogStartOffset)
 }

@@ -41,6 +41,9 @@ func (v *Inventory) survey(image *metadata.Image, o Opening) *survey {
 		s.addReplicas(image, v.o.NodeID)
 		for i, d := range v.dirs {
 			s.addTraces(image, i, d)
+			if image.Format() >= metadata.Format6 { // before a log is recovered
+				d.UseLineages()
+			}
 		}
 		if o.Config != nil {
 			s.openLogs(v.dirs, o)

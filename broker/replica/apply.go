@@ -22,6 +22,11 @@ func (s *Set) Apply(image *metadata.Image) {
 	if last != nil && image.Revision() <= last.Revision() {
 		return
 	}
+	if image.Format() >= metadata.Format6 {
+		for _, d := range s.opts.Dirs {
+			d.UseLineages()
+		}
+	}
 	if !s.started {
 		s.started = true
 		s.findLogs(image)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"blumfeld/internal/lineage"
 	"blumfeld/logstore"
 )
 
@@ -57,7 +58,7 @@ func (s *Set) copy(ctx context.Context, m *move) error {
 			continue // if the error is permanent, the next call of copyNext returns it
 		}
 		if left == 0 && from < end {
-			if err := m.future.SkipTo(end); err != nil { // the log ends at a higher offset than its last batch
+			if err := skipGap(m.partition.Log(), m.future, end); err != nil {
 				return err
 			}
 			continue
@@ -99,7 +100,7 @@ func copyNext(log, future *logstore.Log, buf []byte) ([]byte, error) {
 	if err := future.TruncateToPrefixOf(log); err != nil {
 		return buf, err
 	}
-	if epoch, ok := future.LatestEpoch(); ok {
+	if epoch, ok := future.LatestEpoch(); ok && future.Lineage().Lineage == "" {
 		// A follower may have replaced its last records by a part of the leader's log that has gaps.
 		_, end, err := log.CertainEndForEpoch(epoch)
 		if err == nil && end >= 0 && end < future.Offsets().LogEnd {
@@ -114,11 +115,11 @@ func copyNext(log, future *logstore.Log, buf []byte) ([]byte, error) {
 
 // appendNext is copyNext for a future log that is a prefix of the log.
 func appendNext(log, future *logstore.Log, buf []byte) ([]byte, error) {
-	from, end := future.Offsets().LogEnd, log.Offsets().LogEnd
-	if from >= end {
+	from, source := future.Offsets().LogEnd, log.Lineage()
+	if from >= source.End {
 		return buf, nil
 	}
-	slice, err := log.Read(from, end, copyBytes, true)
+	slice, err := log.Read(from, source.End, copyBytes, true)
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		return buf, nil // retention deleted the records before they were copied
 	}
@@ -130,11 +131,35 @@ func appendNext(log, future *logstore.Log, buf []byte) ([]byte, error) {
 	if err != nil {
 		return buf, err
 	}
-	if err := future.AppendAsFollower(buf); err != nil {
+	if future.Size() > 0 && !mayBePrefix(future.Lineage(), source) || !mayBePrefix(source, log.Lineage()) {
+		return buf[:0], nil // a follower has truncated the log meanwhile
+	}
+	flushDue, err := future.WriteWithLineage(buf, source.Lineage)
+	if err == nil && flushDue {
+		err = future.Flush()
+	}
+	if err != nil {
 		return buf, err
 	}
 	future.SetHighWatermark(log.Offsets().HighWatermark)
 	return buf, nil
+}
+
+// skipGap lets the future log end like a log that ends at a higher offset than its last batch.
+func skipGap(log, future *logstore.Log, end int64) error {
+	source := log.Lineage()
+	if future.Size() > 0 && !mayBePrefix(future.Lineage(), source) || source.End < end {
+		return nil
+	}
+	if err := future.SkipTo(end); err != nil {
+		return err
+	}
+	return future.SetLineage(source.Lineage)
+}
+
+func mayBePrefix(a, b lineage.Log) bool {
+	agreed, next := lineage.Compare(a, b)
+	return agreed == a.End || next == lineage.NoTerms
 }
 
 // catchUp calls `next` until the future log has reached the present end of the log. It gives up after `limit` bytes.
@@ -167,6 +192,9 @@ func (p *Partition) replaceLog(ctx context.Context, future *logstore.Log, limit 
 	// since the last copy, and appended other records at the same offsets. Truncations and gaps need fsyncs, so they come before mu.
 	// After them only a leader's appends can follow.
 	if done, err := catchUp(log, future, limit, copyNext); !done {
+		return false, err
+	}
+	if err := future.SetLineage(log.Lineage().Lineage); err != nil { // it has none if all records are deleted
 		return false, err
 	}
 	p.mu.Lock()

@@ -9,6 +9,8 @@ import (
 
 	"blumfeld/broker/replica/follow"
 	"blumfeld/broker/replica/isr"
+	"blumfeld/internal/lineage"
+	"blumfeld/internal/replication"
 	"blumfeld/logstore"
 )
 
@@ -30,6 +32,8 @@ type FetchParams struct {
 	CurrentLeaderEpoch int32 // the client's leader epoch, -1 if it has none (KIP-320)
 	LastFetchedEpoch   int32 // epoch of the client's last record, -1 if it has none (KIP-595)
 	OnlyLocal          bool  // tiered storage is not asked for records
+
+	Term lineage.ID // of a follower's last record; see Position
 }
 
 // FetchResult is the result of a Fetch. Offsets are set if the error is nil or OFFSET_OUT_OF_RANGE.
@@ -41,6 +45,8 @@ type FetchResult struct {
 	Purged Purge
 	// Pending means that the Slice is empty although tiered storage has the offset. The end of a download wakes the waiters.
 	Pending bool
+	// Lineage is set if a follower needs it, also with OFFSET_OUT_OF_RANGE.
+	Lineage *lineage.Log
 
 	version uint64 // of the partition's waitList, before the read
 }
@@ -86,76 +92,58 @@ func (p *Partition) fetch(f *FetchParams, unloaded error) (FetchResult, error) {
 	if unloaded != nil && r.Offsets.LogStart <= f.Offset && f.Offset < f.limit(r.Offsets) && (f.MaxBytes > 0 || f.AtLeastOne || f.ReplicaID >= 0) {
 		return FetchResult{}, unloaded
 	}
-	foreign := p.state.Copy.Foreign()
-	if foreign && f.ReplicaID < 0 && f.Offset > r.Offsets.LogEnd {
+	leader := replication.Leader{Log: p.Log(), At: r.Offsets, Mirrored: p.state.Copy.Foreign()}
+	var err error
+	if f.ReplicaID >= 0 {
+		err = p.serveFollower(f, leader, &r)
+		return r, err
+	}
+	if leader.Mirrored && f.Offset > r.Offsets.LogEnd {
 		return r, kerr.OffsetNotAvailable // the consumer comes from the source, and must keep its position
 	}
-	if f.LastFetchedEpoch >= 0 {
-		epoch, end := p.Log().EndOffsetForEpoch(f.LastFetchedEpoch)
-		ahead := foreign && epoch < 0
-		if ahead {
-			epoch, end = endOfForeignEpoch(p.Log(), f.LastFetchedEpoch)
-		}
-		if epoch < 0 || end < 0 {
-			// This log has no epochs, or all its epochs are older than the client's epoch. So it cannot show where the client's
-			// log diverges.
-			return r, kerr.OffsetOutOfRange
-		}
-		if f.Offset < r.Offsets.LogStart {
-			// The client's offset is below the start of this log. A truncation would only lower the client's offset, but the
-			// client has to continue at a higher offset. OFFSET_OUT_OF_RANGE tells it to choose one.
-			return r, kerr.OffsetOutOfRange
-		}
-		if f.ReplicaID >= 0 && !ahead && f.Offset < r.Offsets.LogEnd && !countedOn(*p.state, f.ReplicaID) && !slices.Contains(p.state.Crashed, f.ReplicaID) {
-			// A follower gives up the records that this log cannot confirm, unless an election may rely on its committed records. A consumer
-			// would report these records as lost.
-			var err error
-			if epoch, end, err = p.Log().CertainEndForEpoch(f.LastFetchedEpoch); err != nil {
-				return FetchResult{}, err
-			}
-		}
-		if epoch < f.LastFetchedEpoch || end < f.Offset {
-			r.Diverging = &EpochEnd{Epoch: epoch, EndOffset: end}
-			if f.ReplicaID < 0 {
-				return r, nil
-			}
-			// After an unclean election this log can end below its purges. A follower that truncates to this end would join the ISR
-			// with its next fetch, and could no longer begin again.
-			var err error
-			r.Purged, err = p.Log().Purged()
-			return r, err
-		}
+	if r.Diverging, err = leader.CheckConsumer(f.Offset, f.LastFetchedEpoch); r.Diverging != nil || err != nil {
+		return r, err
 	}
-	var err error
 	read := p.Log().Read
-	if f.ReadCommitted && f.ReplicaID < 0 {
+	if f.ReadCommitted {
 		read = p.Log().ReadCommitted
 	}
 	r.Slice, err = read(f.Offset, f.limit(r.Offsets), f.MaxBytes, f.AtLeastOne)
-	if err != nil {
-		return r, err
+	return r, err
+}
+
+// serveFollower fills the result for a follower, and notes its progress. The caller holds mu.
+func (p *Partition) serveFollower(f *FetchParams, leader replication.Leader, r *FetchResult) (err error) {
+	asked := replication.Position{Offset: f.Offset, LastEpoch: f.LastFetchedEpoch, LogStart: f.ReplicaLogStart, Term: f.Term}
+	relied := countedOn(*p.state, f.ReplicaID) || slices.Contains(p.state.Crashed, f.ReplicaID)
+	if r.Diverging, err = leader.CheckFollower(asked, relied); r.Diverging == nil && err == nil {
+		r.Slice, err = p.Log().Read(f.Offset, r.Offsets.LogEnd, f.MaxBytes, f.AtLeastOne)
+		if err == nil && r.Slice.Len() == 0 && f.AtLeastOne && asked.LastEpoch == replication.ByTerm && !asked.Confirms() {
+			leader.At.LogEnd, r.Diverging = f.Offset, &EpochEnd{EndOffset: f.Offset} // the log ends in a gap, so there is nothing to compare
+		}
 	}
-	if f.ReplicaID >= 0 {
-		purged, err := p.Log().Purged() // after the read, because a cleaning can run at the same time
-		if err != nil {
-			r.Slice.Release()
-			return FetchResult{}, err
-		}
-		if f.Offset < purged.End {
-			r.Purged = purged
-		}
+	if r.Lineage = leader.Lineage(asked, r.Slice.End()); err != nil {
+		return err
+	}
+	// After the read, because a cleaning can run at the same time. A follower that may truncate needs the purges too: after an unclean
+	// election this log can end below them, and at this end the follower would join the ISR, and could no longer begin again.
+	purged, err := p.Log().Purged()
+	if f.Offset < purged.End || r.Diverging != nil {
+		r.Purged = purged
 	}
 	// A fetch without a leader epoch confirms no records. Perhaps the follower sent it before a change of leader, and
 	// has truncated its log since then.
-	confirms := f.ReplicaID >= 0 && f.CurrentLeaderEpoch >= 0 && f.ReplicaLogStart != probing && !f.Waited
+	confirms := err == nil && r.Diverging == nil && asked.Confirms() && f.CurrentLeaderEpoch >= 0 && !f.Waited
 	if confirms && !p.followerFetched(isr.Fetch{
 		Replica: f.ReplicaID, BrokerEpoch: f.ReplicaEpoch, Offset: f.Offset, LogStart: f.ReplicaLogStart, Inactive: f.ReplicaInactive,
 	}) {
+		err = kerr.NotLeaderForPartition
+	}
+	if err != nil {
 		r.Slice.Release()
 		r.Slice = Slice{}
-		return r, kerr.NotLeaderForPartition
 	}
-	return r, nil
+	return err
 }
 
 // followsLocked reports whether this broker follows the leader of the partition in the client's leader epoch, and has only records

@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 
+	"blumfeld/internal/replication"
 	"blumfeld/logstore"
 )
 
@@ -75,7 +76,7 @@ func (p *Partition) EpochAt(offset int64) int32 {
 func (p *Partition) EndOfEpoch(epoch int32) (e EpochEnd, err error) {
 	e.Epoch, e.EndOffset = p.Log().EndOffsetForEpoch(epoch)
 	if e.Epoch < 0 && epoch >= 0 && p.State().Copy.Foreign() {
-		e.Epoch, e.EndOffset = endOfForeignEpoch(p.Log(), epoch)
+		e.Epoch, e.EndOffset = replication.EndOfForeignEpoch(p.Log(), epoch)
 	}
 	a, remote := p.archive(p.Log().Offsets().LogStart)
 	first, known := p.Log().EpochAt(a.local)

@@ -20,7 +20,7 @@ var ErrMirrored = fmt.Errorf("the topic is a read-only mirror until `blumfeld mi
 func (p *Partition) AppendMirrored(run []byte, leaderEpoch int32) (Appended, error) {
 	return p.appendAs(true, leaderEpoch, -1, int64(len(run)), func(log *logstore.Log, _ int32) (logstore.AppendInfo, error) {
 		base := log.Offsets().LogEnd
-		due, err := log.WriteAsFollower(run)
+		due, err := log.WriteMirrored(run)
 		if at := log.Offsets(); err != nil && at.LogEnd > base { // the first batches are in the log
 			p.advance(enoughForAll)
 		}
@@ -79,13 +79,4 @@ func (p *Partition) epochStartLocked() int64 {
 	}
 	_, start := p.Log().EndOffsetForEpoch(p.state.LeaderEpoch - 1)
 	return start
-}
-
-// endOfForeignEpoch is the answer of a mirrored log for a newer epoch than it has. It is the one that the log will give after a promotion.
-func endOfForeignEpoch(log *logstore.Log, epoch int32) (int32, int64) {
-	end := log.Offsets().LogEnd
-	if latest, ok := log.LatestEpoch(); ok {
-		epoch = min(epoch, latest)
-	}
-	return epoch, end
 }

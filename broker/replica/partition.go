@@ -11,6 +11,7 @@ import (
 	"blumfeld/broker/replica/isr"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/doctor/writetimes"
+	"blumfeld/internal/replication"
 	"blumfeld/logstore"
 	"blumfeld/protocol/batch"
 
@@ -28,10 +29,8 @@ type Partition struct {
 	// The lock `following` is held while a follower changes its log, also while it truncates the log and waits for the disk. A
 	// change of leader first waits for this lock, and only then takes mu. So requests, which need mu, do not wait for the disk.
 	following  sync.Mutex
-	fork       forkCheck    // `following` guards it
-	silentFrom atomic.Int32 // a leader epoch, or 0; see Set.Renew
-	agreement  agreement    // `following` guards it
-	wasOutside bool         // it has fetched in this leader epoch while no election counted on it; `following` guards it
+	progress   replication.State // `following` guards it
+	silentFrom atomic.Int32      // a leader epoch, or 0; see Set.Renew
 
 	// mu guards the role. Appends and fetches hold its read lock. So a change of leader waits for them, and no append
 	// or fetch runs in an old epoch.
@@ -175,7 +174,7 @@ func (p *Partition) setState(s *metadata.PartitionState) error {
 		p.Log().HoldPurges(math.MaxInt64) // no replica copies from a follower
 	}
 	if newEpoch {
-		p.agreement, p.wasOutside = unproved, false
+		p.progress = replication.State{}
 		p.wake()
 	} else if changed {
 		p.waiters.notify(0)
@@ -290,7 +289,7 @@ func (p *Partition) append(callersEpoch int32, acks int16, visible int64, write 
 
 // appendAs is `append`. Only a mirror writes to a read-only partition, and it writes to no other.
 func (p *Partition) appendAs(mirror bool, callersEpoch int32, acks int16, visible int64, write func(log *logstore.Log, epoch int32) (logstore.AppendInfo, error)) (Appended, error) {
-	if err := p.prepareLeader(callersEpoch, (*logstore.Log).PrepareWrite); err != nil {
+	if err := p.prepareLeader(callersEpoch, p.prepareWrite); err != nil {
 		return Appended{}, err
 	}
 	p.mu.RLock()

@@ -27,3 +27,14 @@ func (p *Partition) prepareLeader(callersEpoch int32, do func(*logstore.Log) err
 	}
 	return nil
 }
+
+// prepareWrite waits for the syncs that a leader's next write needs.
+func (p *Partition) prepareWrite(log *logstore.Log) error {
+	p.mu.RLock()
+	epoch, mirrored := p.state.LeaderEpoch, p.state.Copy.Foreign()
+	p.mu.RUnlock()
+	if mirrored {
+		return log.PrepareWrite()
+	}
+	return log.PrepareLead(epoch)
+}

@@ -1,14 +1,13 @@
 package replica
 
 import (
-	"cmp"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"blumfeld/internal/replication"
 	"blumfeld/internal/tier"
 	"blumfeld/logstore"
-	"blumfeld/protocol/batch"
 )
 
 // A tiered partition has two starts. Replication knows only the local one, which is the start of the log. Clients see that of the pointer.
@@ -36,20 +35,10 @@ func (p *Partition) Start(local int64) int64 {
 	return local
 }
 
-// continuesTier reports whether the leader epochs show that the log has the last uploaded record, or begins after it.
-func continuesTier(log *logstore.Log, t tier.Pointer) bool {
-	at := log.Offsets()
-	if !t.HasRecords() || at.LogStart >= t.End {
-		return true
-	}
-	epoch, _ := log.EpochAt(t.End - 1)
-	return at.LogEnd >= t.End && epoch == t.LastEpoch
-}
-
 // mustYield reports whether a new leader needs YieldToTier before it serves.
 func (p *Partition) mustYield() bool {
 	t := p.Tier()
-	return t.Adopted || t.Start > p.Log().Offsets().LogStart || !continuesTier(p.Log(), t)
+	return t.Adopted || t.Start > p.Log().Offsets().LogStart || !replication.MayContinue(followerLog{p.Log()}, t)
 }
 
 // YieldToTier lets the log of a new leader continue what is uploaded: the bucket wins, so that none of its offsets is used twice. Apply has
@@ -92,32 +81,16 @@ func (p *Partition) superseded() bool {
 
 // Continues reports whether a leader with this pointer would keep its log.
 func (p *Partition) Continues(t tier.Pointer) (bool, error) {
-	log := p.Log()
-	continues := continuesTier(log, t)
-	if continues && t.Adopted && t.HasRecords() && log.Offsets().LogStart < t.End {
-		s, err := log.Read(t.End-1, t.End, 0, true)
-		last, readErr := s.AppendTo(nil)
-		if s.Release(); err != nil || readErr != nil {
-			return false, cmp.Or(err, readErr)
-		}
-		continues = len(last) > 0 && batch.Batch(last).CRC() == t.LastCRC
-	}
-	return continues, nil
+	return replication.Continues(followerLog{p.Log()}, t)
 }
 
 func (p *Partition) yieldLog(t tier.Pointer) error {
-	log := p.Log()
 	if continues, err := p.Continues(t); err != nil {
 		return err
 	} else if continues {
-		return raiseStart(log, t.Start)
+		return raiseStart(p.Log(), t.Start)
 	}
-	if t.Adopted { // this leader may have acknowledged other records before it saw the bucket
-		if err := log.KeepAsStray(t.Fork); err != nil {
-			return err
-		}
-	}
-	return log.TruncateFullyAndStartAt(t.End)
+	return replication.Yield(followerLog{p.Log()}, t)
 }
 
 // maxProducersBytes is Kafka's default of replica.fetch.max.bytes, and has room for thousands of producers.
@@ -133,41 +106,4 @@ func (p *Partition) movedToTier(f *FetchParams, r FetchResult) (FetchResult, err
 		r.Slice = logstore.SliceOf(snapshot, r.Offsets.LogStart)
 	}
 	return r, kerr.OffsetMovedToTieredStorage
-}
-
-// RestartFromTier is Restart for the answer OFFSET_MOVED_TO_TIERED_STORAGE.
-func (p *Partition) RestartFromTier(leaderEpoch int32, logStart int64, producers []byte) error {
-	return p.restart(leaderEpoch, logStart, producers)
-}
-
-// emptyAt empties the log of a follower whose leader starts at an offset. It must go on knowing the producers of the uploaded records.
-// A replica that can be elected does not ask its pointer whether there are any, because the leader's can be newer.
-func (p *Partition) emptyAt(start int64) error {
-	switch t, log := p.Tier(), p.Log(); {
-	case log.Offsets().HighWatermark >= start && countedOn(p.State(), p.nodeID) && !p.wasOutside:
-		return keepOnlyProducers(log, start)
-	case log.Offsets().LogEnd == start && countedOn(p.State(), p.nodeID): // it can be elected before the answer, so its log stays
-		p.agreement = asking
-		return ErrComparing
-	case !t.HasRecords() || t.Start >= start:
-		return log.TruncateFullyAndStartAt(start)
-	default: // its own can be wrong, and a fetch below the start brings the leader's
-		return cmp.Or(log.TruncateFullyAndStartAt(start-1), ErrComparing)
-	}
-}
-
-func keepOnlyProducers(log *logstore.Log, start int64) error {
-	producers, err := log.ProducersAt(start)
-	if err != nil {
-		return err
-	}
-	return startWith(log, start, producers)
-}
-
-// startWith empties a log. No record can rebuild its producers, so they are flushed.
-func startWith(log *logstore.Log, start int64, producers []byte) error {
-	if err := log.TruncateFullyAndStartAt(start); err != nil || producers == nil {
-		return err
-	}
-	return cmp.Or(log.SetProducers(producers), log.Flush())
 }

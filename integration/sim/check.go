@@ -28,8 +28,9 @@ type history struct {
 	offsets map[[2]int64]int64
 	leaders map[int32]int32 // by leader epoch
 	// empty has the replicas that have lost their disks, until they join the ISR again. The value is the broker epoch before the loss.
-	empty map[int32]int64
-	state metadata.PartitionState
+	empty   map[int32]int64
+	state   metadata.PartitionState
+	unclean bool // a leader may have lacked committed records
 
 	// Only tiered runs use these.
 	archive
@@ -178,6 +179,17 @@ func (c *cluster) compare(p *process, partition hosted, at place, from, to int64
 	}
 }
 
+// checkStrays checks that ordinary failovers leave no work for a user.
+func (p *process) checkStrays() {
+	strays, err := p.dir.Strays()
+	p.c.must(err)
+	for _, s := range strays {
+		if h := p.c.histories[place{s.TopicID, s.Partition}]; s.Cut && h != nil && !h.unclean && h.rewinds == 0 {
+			p.c.fail("broker %d keeps the stray %s, although all elections were clean", p.node.id, s.Folder)
+		}
+	}
+}
+
 // checkHolders checks that each replica that could become leader has all committed records.
 func (c *cluster) checkHolders(at place) {
 	h := c.histories[at]
@@ -263,6 +275,7 @@ func (c *cluster) committed(rev int64) {
 func (h *history) change(c *cluster, image *metadata.Image, next metadata.PartitionState) {
 	last := h.state
 	h.state, h.highest = next, max(h.highest, next.LeaderEpoch)
+	h.unclean = h.unclean || next.Recovering || next.UncleanEpoch > 0
 	if leader, ok := h.leaders[next.LeaderEpoch]; ok && leader != next.Leader {
 		c.fail("%s has the leaders %d and %d in leader epoch %d", c.name(h.at), leader, next.Leader, next.LeaderEpoch)
 	}

@@ -15,6 +15,8 @@ import (
 	"blumfeld/broker/fetcher"
 	"blumfeld/broker/replica"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/lineage"
+	"blumfeld/internal/replication"
 	"blumfeld/protocol"
 )
 
@@ -122,6 +124,13 @@ func (l *link) fetch() {
 
 // sortTopics gives the topics and partitions of a request a fixed order. The session keeps them in maps.
 func sortTopics(req *kmsg.FetchRequest) {
+	sent, terms := replication.TermsOf(req), make(map[place]lineage.ID)
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			terms[place{t.TopicID, p.Partition}] = sent.Next(&p)
+		}
+	}
+	defer replication.SetTerms(req, func(topic [16]byte, partition int32) lineage.ID { return terms[place{topic, partition}] })
 	slices.SortFunc(req.Topics, func(a, b kmsg.FetchRequestTopic) int { return bytes.Compare(a.TopicID[:], b.TopicID[:]) })
 	for _, t := range req.Topics {
 		slices.SortFunc(t.Partitions, func(a, b kmsg.FetchRequestTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })

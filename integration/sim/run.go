@@ -40,7 +40,7 @@ func Run(o Options) (err error) {
 			}
 		}
 	}()
-	c.begin()
+	c.begin(o.Seed)
 	for c.failed == nil && !c.done {
 		c.next()()
 	}
@@ -162,13 +162,14 @@ func (c *cluster) incarnation() (id [16]byte) {
 
 // begin starts the brokers. It also plans the first events: the creation of the topic, the first
 // fault, and the end of all faults.
-func (c *cluster) begin() {
+func (c *cluster) begin(seed uint64) {
 	replay, err := metadata.Load(nil, 1, func(key string, err error) { c.fail("metadata key %s cannot be read: %v", key, err) })
 	if err != nil {
 		c.fail("%v", err)
 		return
 	}
 	c.replay = replay
+	c.planUpdate(seed)
 	brokers := int32(3)
 	if c.balancing != nil {
 		brokers++
@@ -296,6 +297,7 @@ func (c *cluster) compareAll() {
 			at := p.Log().Offsets()
 			c.compare(n.process, p, p.place, at.LogStart, at.LogEnd)
 		}
+		n.process.checkStrays()
 		if c.compaction != nil {
 			n.process.compareTables()
 		}

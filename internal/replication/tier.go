@@ -1,0 +1,62 @@
+package replication
+
+import (
+	"blumfeld/internal/lineage"
+	"blumfeld/internal/tier"
+	"blumfeld/protocol/batch"
+)
+
+// A new leader compares its log with the pointer of its tier, so it needs no bucket for this. Where the terms say nothing, it cannot compare
+// batches as a follower does. Then the leader epoch and the checksum of the last uploaded batch decide.
+
+func compareWithTier(log Log, t tier.Pointer) (agreed int64, next lineage.Relation) {
+	return lineage.Compare(log.Lineage(), lineage.Log{Lineage: t.Lineage, End: t.End})
+}
+
+// MayContinue is Continues without a read. The two differ only for an adopted pointer.
+func MayContinue(log Log, t tier.Pointer) bool {
+	continues, _ := continuesTier(log, t)
+	return continues
+}
+
+// Continues reports whether a log has the last uploaded record, or begins after it.
+func Continues(log Log, t tier.Pointer) (bool, error) {
+	continues, proven := continuesTier(log, t)
+	if !continues || proven || !t.Adopted {
+		return continues, nil
+	}
+	last, err := log.Batches(t.End-1, 0)
+	return len(last) > 0 && batch.Batch(last).CRC() == t.LastCRC, err
+}
+
+func continuesTier(log Log, t tier.Pointer) (continues, proven bool) {
+	at := log.Offsets()
+	if !t.HasRecords() || at.LogStart >= t.End {
+		return true, true
+	}
+	if agreed, next := compareWithTier(log, t); next == lineage.Prefix || next == lineage.Forked {
+		return agreed == t.End, true
+	}
+	epoch, _ := log.EpochAt(t.End - 1)
+	return at.LogEnd >= t.End && epoch == t.LastEpoch, false
+}
+
+// Yield replaces a log that does not continue the tier by an empty one that does. The records that the bucket may lack become a stray.
+func Yield(log Log, t tier.Pointer) error {
+	agreed, next := compareWithTier(log, t)
+	if next == lineage.NoTerms && t.Adopted {
+		agreed = t.Fork
+	}
+	if err := log.KeepAsStray(agreed); err != nil {
+		return err
+	}
+	if err := log.StartWith(t.End, nil); err != nil {
+		return err
+	}
+	// The log lacks the producers of the uploaded records, so it keeps the recovered term that StartWith has given it.
+	last := log.Lineage().Lineage.Last()
+	if last.Start = t.End - 1; last.ID == 0 {
+		return nil
+	}
+	return log.SetLineage(t.Lineage.With(last))
+}
