@@ -80,34 +80,57 @@ func (c *Controller) StartMoves(ctx context.Context, moves []Move) error {
 	return c.writeMoves(ctx, moves, true)
 }
 
+// AmendMoves is StartMoves for the reassignments of users, which stay theirs.
+//
+// Deviation: in Kafka a reassignment waits for a dead broker until somebody cancels it.
+func (c *Controller) AmendMoves(ctx context.Context, moves []Move) error {
+	return c.writeMoves(ctx, moves, false)
+}
+
+// writeMoves takes the throttle from each move that it ends, because it would slow down the repair that follows. The throttle goes first: after
+// a failure in between, the next attempt still finds the move.
 func (c *Controller) writeMoves(ctx context.Context, moves []Move, own bool) error {
+	img, ending := c.Image(), make(endingMoves)
+	for _, m := range moves {
+		if _, ends := planMove(img, m, own); ends {
+			ending.add(m)
+		}
+	}
+	if err := c.unthrottle(ctx, ending); err != nil {
+		return err
+	}
+	return c.inTerm(ctx, len(moves), func(img *metadata.Image, i int) *change {
+		ch, _ := planMove(img, moves[i], own)
+		return ch
+	})
+}
+
+// planMove returns the write for a move, or nil, and whether it ends a running reassignment.
+func planMove(img *metadata.Image, m Move, own bool) (_ *change, ends bool) {
 	election := ElectOnline
 	if own {
 		election = ElectPreferred
 	}
-	return c.inTerm(ctx, len(moves), func(img *metadata.Image, i int) *change {
-		m := moves[i]
-		t, ok := img.TopicByID(m.Topic)
-		if !ok {
-			return nil
-		}
-		p := t.Partitions[m.Partition]
-		added := without(m.Replicas, func(id int32) bool { return slices.Contains(p.Replicas, id) })
-		if p.ModRevision != m.Revision || p.Damaged || p.Leader == metadata.NoLeader || p.Reassigning() && p.Automatic != own ||
-			!allFunc(p.ISR, func(id int32) bool { return slices.Contains(m.Replicas, id) }) ||
-			!allFunc(added, func(id int32) bool { return img.Active(id) && img.TakesReplicas(id) && !lacksTier(img, t)(id) }) {
-			return nil
-		}
-		next, changed := changePartition(p, partitionChange{
-			reassign: &reassignment{m.Replicas, m.Adding, m.Removing, own}, election: election, eligible: withTier(img, t, p, img.Active), minInsync: minInsync(img, t),
-		})
-		if !changed {
-			return nil
-		}
-		ch := planPartition(img, t, m.Partition, next)
-		ch.conds = append(ch.conds, registrations(img, added)...)
-		return ch
+	t, ok := img.TopicByID(m.Topic)
+	if !ok {
+		return nil, false
+	}
+	p := t.Partitions[m.Partition]
+	added := without(m.Replicas, func(id int32) bool { return slices.Contains(p.Replicas, id) })
+	if p.ModRevision != m.Revision || p.Damaged || p.Leader == metadata.NoLeader || p.Reassigning() && p.Automatic != own ||
+		!allFunc(p.ISR, func(id int32) bool { return slices.Contains(m.Replicas, id) }) ||
+		!allFunc(added, func(id int32) bool { return img.Active(id) && img.TakesReplicas(id) && !lacksTier(img, t)(id) }) {
+		return nil, false
+	}
+	next, changed := changePartition(p, partitionChange{
+		reassign: &reassignment{m.Replicas, m.Adding, m.Removing, own}, election: election, eligible: withTier(img, t, p, img.Active), minInsync: minInsync(img, t),
 	})
+	if !changed {
+		return nil, false
+	}
+	ch := planPartition(img, t, m.Partition, next)
+	ch.conds = append(ch.conds, registrations(img, added)...)
+	return ch, p.Reassigning() && !next.Reassigning()
 }
 
 // RemoveDrained removes a draining broker that has no replicas: its registration, its row as a member, and its id in the list of draining

@@ -23,6 +23,7 @@ import (
 type fixture struct {
 	*testing.T
 	c       *controller.Controller
+	store   store.Store
 	start   func() *controller.Controller
 	term    *controller.Term
 	b       *Balancer
@@ -43,7 +44,7 @@ func newFixture(t *testing.T, brokers int32, automatic bool) *fixture {
 		t.Cleanup(c.Close)
 		return c
 	}
-	f.c = f.start()
+	f.c, f.store = f.start(), s
 	cond, op := f.image().SetFormat(metadata.Format4)
 	_, _, err = s.Txn(t.Context(), []store.Cond{cond}, []store.Op{op})
 	f.must(err)
@@ -255,4 +256,52 @@ func TestDeadBrokerHasTimeAfterAColdStart(t *testing.T) {
 	f.wantAdding("the cluster has just started")
 	f.pass(2 * time.Minute)
 	f.wantAdding("the broker has not started with it", 3)
+}
+
+func TestCancelledMoveLosesItsThrottle(t *testing.T) {
+	const leaders, followers, rate = "leader.replication.throttled.replicas", "follower.replication.throttled.replicas", "leader.replication.throttled.rate"
+	for name, c := range map[string]struct {
+		own     bool
+		other   string // the list of another topic
+		limited []int32
+	}{
+		"a user's move":          {limited: []int32{3}},
+		"the cluster's own move": {own: true, limited: []int32{3}},
+		"another move":           {other: "0:2", limited: []int32{2, 3}},
+		"a lasting throttle":     {other: "*", limited: []int32{1, 2, 3, 4}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, 4, false)
+			f.create("t", 1, 1, 2)
+			f.create("other", 1, 1, 2)
+			set := func(r metadata.ConfigResource, key, value string) {
+				errs, _ := f.c.AlterConfigs(t.Context(), []controller.ConfigChange{{Resource: r, Ops: []controller.ConfigOp{{Key: key, Value: value}}}}, false)
+				f.must(errs[0])
+			}
+			set(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: "t"}, leaders, "0:1,0:2")
+			set(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: "t"}, followers, "0:4")
+			set(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: "other"}, leaders, c.other)
+			for id := range 4 {
+				key, _ := metadata.NamedConfigKey(metadata.ConfigResource{Type: metadata.ResourceBroker, Name: fmt.Sprint(id + 1)})
+				_, _, err := f.store.Txn(t.Context(), nil, []store.Op{store.Put(key, metadata.EncodeConfigs(map[string]string{rate: "1000"}))})
+				f.must(err)
+			}
+			if c.own {
+				f.move(1, 4)
+			} else {
+				errs, _ := f.c.AlterPartitionReassignments(t.Context(), []controller.Reassignment{{TopicPartition: controller.TopicPartition{Topic: "t"}, Replicas: []int32{1, 4}}}, true)
+				f.must(errs[0])
+			}
+			if f.kill(4, 20*time.Second); len(f.topic().Configs) != 2 {
+				t.Errorf("the running move has the throttle %v", f.topic().Configs)
+			}
+			f.drain("4")
+			f.pass(time.Second)
+			f.wantAdding("the target drains")
+			limited := slices.DeleteFunc([]int32{1, 2, 3, 4}, func(id int32) bool { return f.image().BrokerConfigs(fmt.Sprint(id))[rate] == "" })
+			if left := f.topic().Configs; len(left) > 0 || !slices.Equal(limited, c.limited) {
+				t.Errorf("the topic keeps %v, and the brokers %v their rates; want only the rates of %v", left, limited, c.limited)
+			}
+		})
+	}
 }
