@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -47,7 +48,7 @@ func (m *mover) balance(ctx context.Context) error {
 	}
 	switch {
 	case m.dryRun || len(plan) == 0:
-		return printList(m.Call, moveRows(plan), "The cluster is balanced.", moveTable)
+		return printList(m.Call, moveRows(plan), balanced(s), moveTable)
 	case s.Automatic && m.rate > 0:
 		return call.Errorf(call.Usage, "this cluster throttles its own moves").Try("Use blumfeld cluster config set blumfeld.balance.bytes.per.second=BYTES.")
 	case s.Automatic:
@@ -60,10 +61,21 @@ func (m *mover) balance(ctx context.Context) error {
 			err = m.carryOut(ctx, s, len(plan))
 		}
 	}
+	if err == nil {
+		s, err = m.admin.Spread(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	return m.Print(moveRows(plan), func() error { m.Printf("The cluster is balanced.\n"); return nil })
+	return m.Print(moveRows(plan), func() error { m.Printf("%s\n", balanced(s)); return nil })
+}
+
+// balanced says why no move is left.
+func balanced(s *admin.Spread) string {
+	if full := s.LackRoom(true); len(full) > 0 {
+		return fmt.Sprintf("The cluster stays uneven, because broker %d has no room for more replicas.", full[0])
+	}
+	return "The cluster is balanced."
 }
 
 // balanceProgress returns the part that is done. It is 1 only if nothing is left.

@@ -52,6 +52,19 @@ func TestClusterBalanceFollowsTheCluster(t *testing.T) {
 	})
 }
 
+func TestClusterBalanceWithoutRoom(t *testing.T) {
+	own(t, false, func(t *testing.T, c *target) {
+		disk, _ := c.nodes.Dir(2)
+		disk.(*vfs.Mem).SetCapacity(200 << 20)
+		c.crowdedTopic()
+		c.cluster("balance --yes").want(0, `broker 3 has no room`)
+		c.cluster("config set blumfeld.balance.enable=true").want(0)
+		c.awaitCluster("status", 5, `no room .*: broker 3`)
+		disk.(*vfs.Mem).SetCapacity(0)
+		c.awaitCluster("status", 0, `^3 .* up `)
+	})
+}
+
 func TestClusterDrain(t *testing.T) {
 	own(t, false, func(t *testing.T, c *target) {
 		refused := func(why string) {

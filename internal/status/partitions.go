@@ -91,6 +91,20 @@ func (j *judge) drains() {
 		"Add a broker, or choose between this broker and fewer copies.", commands...)
 }
 
+// room judges the moves that the cluster would make if the disks had room. That needs the directories of all brokers.
+func (j *judge) room() {
+	unknown := j.nodes(func(n *admin.Node) bool {
+		return !slices.ContainsFunc(j.Dirs, func(d admin.Dir) bool { return d.Broker == n.ID })
+	})
+	if !j.Automatic && len(j.Draining) == 0 || len(unknown) > 0 || !j.changes() {
+		return
+	}
+	spread := admin.Spread{Layout: j.Layout, Dirs: j.Dirs, Running: j.Moves, Draining: j.Draining}
+	ids := spread.LackRoom(j.Automatic)
+	j.Problems.Add("no_room", "no room for the replicas of a balance or a drain", named("broker ", ids),
+		"Free some space, or add a broker. If its disk is meant to have less than its share, set cordoned.log.dirs.", each(ids, Repair)...)
+}
+
 // widerThan returns the topics that have a partition with more than n replicas.
 func (j *judge) widerThan(n int) (topics []string) {
 	for _, t := range j.Topics {

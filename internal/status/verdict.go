@@ -80,6 +80,7 @@ func Judge(f Facts, now time.Time) Verdict {
 	} else {
 		j.partitions()
 		j.drains()
+		j.room()
 		j.copies()
 		j.transactions(now)
 	}

@@ -94,3 +94,35 @@ func TestGrowthWithDeadNewVoter(t *testing.T) {
 		}
 	}
 }
+
+// Brokers 1 and 2 have six partitions of 1 GiB, and broker 3 has none.
+func TestNoRoom(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*admin.Health)
+		want   string
+	}{
+		"a balance":        {func(h *admin.Health) {}, "no_room[broker 3]"},
+		"a drain":          {func(h *admin.Health) { h.Automatic, h.Draining = false, []int32{2} }, "no_room[broker 3]"},
+		"no moves are due": {func(h *admin.Health) { h.Automatic = false }, ""},
+		"it is balanced":   {func(h *admin.Health) { h.Topics[0].Partitions = h.Topics[0].Partitions[:1] }, ""},
+		"one more fits":    {func(h *admin.Health) { h.Dirs[2].Free = 7 << 30 }, ""},
+		"it is cordoned":   {func(h *admin.Health) { h.Dirs[2].Cordoned = true }, ""},
+		"unknown space":    {func(h *admin.Health) { h.Dirs[2].Free = -1 }, ""},
+	} {
+		h, _ := healthy()
+		h.Automatic, h.Topics[0].Partitions, h.Dirs[0].Logs = true, nil, map[admin.Place]int64{}
+		h.Dirs[2].Total, h.Dirs[2].Free = 100<<30, 5<<30
+		for id := range int32(6) {
+			p := &admin.Partition{Topic: "orders", ID: id, Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1, 2}}
+			h.Topics[0].Partitions, h.Dirs[0].Logs[p.Place()] = append(h.Topics[0].Partitions, p), 1<<30
+		}
+		c.change(h)
+		got := ""
+		for _, f := range Judge(Facts{Health: h}, time.Time{}).Problems {
+			got += fmt.Sprint(f.Kind, f.Subjects)
+		}
+		if got != c.want {
+			t.Errorf("%s: the problems are %q, want %q", name, got, c.want)
+		}
+	}
+}

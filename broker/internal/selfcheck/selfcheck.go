@@ -131,6 +131,9 @@ func (b *Broker) Facts(sees Sees) status.Facts {
 			addTopic(h, t)
 		}
 	}
+	if len(h.Moves) == 0 { // otherwise the moves say whose they are
+		h.Automatic = values.Balance(image.BrokerConfigs(""), image.Joined()).Automatic
+	}
 	f := status.Facts{Health: h, Reports: map[int32]status.Report{r.Node: r}, Unready: make(map[int32]status.Readiness)}
 	if r.Reason != "" {
 		f.Unready[r.Node] = r.Readiness
