@@ -100,7 +100,7 @@ func (c *Controller) planMirrored(img *metadata.Image, mirror string, m Mirrored
 // NewCopy returns the state in which a partition is copied from the beginning, in at least this leader epoch. The topic id can be an old one
 // here, so even the replicas of a new partition must first say that they have no other log.
 func (c *Controller) NewCopy(p metadata.PartitionState, mirror string, ownID bool, leaderEpoch int32) metadata.PartitionState {
-	p.LeaderEpoch, p.Offers = max(p.LeaderEpoch+1, leaderEpoch), nil
+	p.LeaderEpoch, p.Offers, p.Deleted = max(p.LeaderEpoch+1, leaderEpoch), nil, nil
 	began := max(c.opts.Now().UnixMilli(), 1)
 	if p.Copy != nil {
 		began = max(began, p.Copy.Began+1)

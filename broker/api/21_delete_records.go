@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/replica"
+	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/security/acl"
 )
@@ -17,8 +18,8 @@ import (
 // response, no client can read the records below the offset. The broker deletes files
 // later, when a whole segment is below the offset.
 //
-// Deviation: Kafka waits until all live replicas have the new log start in memory. This broker waits until all replicas that can become
-// leader have it on disk. The low watermark is the leader's log start.
+// Deviation: Kafka waits until all live replicas have the new log start in memory. This broker waits until all in-sync replicas have it
+// on disk, and stores it in the metadata if another replica can become leader. The low watermark is the leader's log start.
 
 // highWatermarkOffset in a request stands for the high watermark.
 const highWatermarkOffset = -1
@@ -77,9 +78,7 @@ func deleteRecords(_ context.Context, d *Deps, r *Request) Reply {
 	deadline := r.Received.Add(time.Duration(in.TimeoutMillis) * time.Millisecond)
 	return Reply{Wait: func(ctx context.Context) Reply {
 		waits := deleteTiered(ctx, d, waits, deadline, out)
-		ctx, cancel := context.WithDeadline(ctx, deadline)
-		defer cancel()
-		awaitDeleted(ctx, waits, out)
+		awaitDeleted(ctx, d, waits, deadline, out)
 		return answer(out)
 	}}
 }
@@ -93,13 +92,13 @@ type newStart struct {
 	topicAt, partitionAt int // in the response
 }
 
-// leastTierWait lets a request with a short timeout take effect, as it does in other topics.
-const leastTierWait = 5 * time.Second
+// leastMetadataWait lets a request with a short timeout take effect, as it does where it needs no metadata.
+const leastMetadataWait = 5 * time.Second
 
 // deleteTiered moves the starts of the tiered partitions, and returns all that have not failed. The metadata comes first: a local start
 // alone only says that the records are in the bucket.
 func deleteTiered(ctx context.Context, d *Deps, waits []newStart, deadline time.Time, out *kmsg.DeleteRecordsResponse) (moved []newStart) {
-	ctx, cancel := context.WithTimeout(ctx, max(time.Until(deadline), leastTierWait))
+	ctx, cancel := context.WithTimeout(ctx, max(time.Until(deadline), leastMetadataWait))
 	defer cancel()
 	for _, w := range waits {
 		p, o := w.partition, &out.Topics[w.topicAt].Partitions[w.partitionAt]
@@ -122,20 +121,40 @@ func deleteTiered(ctx context.Context, d *Deps, waits []newStart, deadline time.
 	return moved
 }
 
-// awaitDeleted waits until no crash and no failover can undo the deletions. The end of ctx does not interrupt this broker's fsync.
-func awaitDeleted(ctx context.Context, waits []newStart, out *kmsg.DeleteRecordsResponse) {
+// awaitDeleted waits until no crash and no failover can undo the deletions. The deadline does not interrupt this broker's fsync.
+func awaitDeleted(ctx context.Context, d *Deps, waits []newStart, deadline time.Time, out *kmsg.DeleteRecordsResponse) {
+	inTime, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
 	partitions := make([]*replica.Partition, len(waits))
 	for i, w := range waits {
 		partitions[i] = w.partition
 	}
-	for i, err := range replica.SaveStarts(partitions...) {
-		w := waits[i]
-		if err == nil {
-			err = w.partition.AwaitStart(ctx, w.leaderEpoch, w.low)
-		}
+	report := func(w newStart, err error) {
 		if o := &out.Topics[w.topicAt].Partitions[w.partitionAt]; err != nil {
 			o.LowWatermark, o.ErrorCode = -1, code(err)
 		}
+	}
+	var noted []newStart
+	var notes []controller.DeletedRecords
+	for i, err := range replica.SaveStarts(partitions...) {
+		w, p, missed := waits[i], partitions[i], false
+		if err == nil {
+			missed, err = p.AwaitStartInSync(inTime, w.leaderEpoch, w.low)
+		}
+		switch {
+		case !missed:
+			report(w, err)
+		case d.Controller.Image().Format() < metadata.Format6 || p.State().Copy.Foreign(): // a mirror's records have the epochs of its source
+			report(w, p.AwaitStart(inTime, w.leaderEpoch, w.low))
+		default:
+			deletion := metadata.Deletion{Below: w.low, LeaderEpoch: w.leaderEpoch}
+			noted, notes = append(noted, w), append(notes, controller.DeletedRecords{Topic: p.TopicID(), Partition: p.ID(), Deletion: deletion})
+		}
+	}
+	ctx, cancel = context.WithTimeout(ctx, max(time.Until(deadline), leastMetadataWait))
+	defer cancel()
+	for i, err := range d.Controller.NoteDeletedRecords(ctx, notes) {
+		report(noted[i], err)
 	}
 }
 

@@ -135,7 +135,7 @@ func (p *Partition) apply(s *metadata.PartitionState) error {
 			_ = p.Log().PrepareWrite() // `lead` gets the error too
 		}
 	}
-	return cmp.Or(p.setState(s), p.yield())
+	return cmp.Or(p.repeatDeletion(s), p.setState(s), p.yield())
 }
 
 // setState needs `following`.

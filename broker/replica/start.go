@@ -113,9 +113,13 @@ func saveEach(partitions []*Partition) []error {
 // AwaitStart waits until each follower that can become leader has saved this log start. It returns NOT_LEADER_OR_FOLLOWER when the leader
 // epoch has ended, and REQUEST_TIMED_OUT when ctx has.
 func (p *Partition) AwaitStart(ctx context.Context, leaderEpoch int32, start int64) error {
+	return p.awaitStart(ctx, func() (bool, error) { return p.commitStart(leaderEpoch, start) })
+}
+
+func (p *Partition) awaitStart(ctx context.Context, commit func() (bool, error)) error {
 	for {
 		changed := p.start.watch()
-		if done, err := p.commitStart(leaderEpoch, start); done || err != nil {
+		if done, err := commit(); done || err != nil {
 			return err
 		}
 		select {
@@ -127,14 +131,8 @@ func (p *Partition) AwaitStart(ctx context.Context, leaderEpoch int32, start int
 }
 
 func (p *Partition) commitStart(leaderEpoch int32, start int64) (bool, error) {
-	p.mu.RLock()
-	defer p.mu.RUnlock()
-	if p.checkLeaderLocked(leaderEpoch) != nil {
-		return false, kerr.NotLeaderForPartition
-	}
-	p.hw.Lock()
-	defer p.hw.Unlock()
-	return p.replicas.CommitStart(start), nil
+	reached, missed, err := p.commitStartInSync(leaderEpoch, start)
+	return reached && !missed, err
 }
 
 // inheritStart gives a log the start of another log of its partition, if that is higher.

@@ -90,6 +90,8 @@ type PartitionState struct {
 	// History grows each time that a mirror begins the partition anew under its topic id, and outlives the mirror. Logs, pointers and objects
 	// carry it, and are not used in another one. It comes from the clock, so it also grows across a deletion or a restore.
 	History int64
+	// Deleted is the last DeleteRecords that a replica has missed although it could become leader, or nil. It is used from Format6 on.
+	Deleted *Deletion
 
 	ModRevision int64 // the store's revision of this state, for compare-and-swap
 }
@@ -121,7 +123,15 @@ func (p PartitionState) Equal(q PartitionState) bool {
 		p.History == q.History && p.Recovering == q.Recovering && p.Automatic == q.Automatic && slices.Equal(p.Replicas, q.Replicas) && slices.Equal(p.ISR, q.ISR) &&
 		slices.Equal(p.ELR, q.ELR) && p.ELRMin == q.ELRMin && slices.Equal(p.LastKnownELR, q.LastKnownELR) &&
 		slices.Equal(p.Adding, q.Adding) && slices.Equal(p.Removing, q.Removing) && slices.Equal(p.BeganEmpty, q.BeganEmpty) &&
-		slices.Equal(p.Awaited, q.Awaited) && slices.Equal(p.Crashed, q.Crashed) && slices.Equal(p.Offers, q.Offers) && p.Copy.equal(q.Copy)
+		slices.Equal(p.Awaited, q.Awaited) && slices.Equal(p.Crashed, q.Crashed) && slices.Equal(p.Offers, q.Offers) && p.Copy.equal(q.Copy) &&
+		(p.Deleted == q.Deleted || p.Deleted != nil && q.Deleted != nil && *p.Deleted == *q.Deleted)
+}
+
+// Deletion says that the records below an offset are deleted. It is not about those of later leader epochs, which can get the same offsets
+// after an unclean election.
+type Deletion struct {
+	Below       int64
+	LeaderEpoch int32
 }
 
 // Reassigning reports whether a reassignment is in progress.

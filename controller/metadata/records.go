@@ -73,6 +73,9 @@ func (p PartitionState) Encode() []byte {
 	if p.Copy != nil {
 		b = appendBytes(b, 17, p.Copy.encode())
 	}
+	if d := p.Deleted; d != nil {
+		b = appendBytes(b, 20, appendInt(appendInt(nil, 1, d.Below), 2, int64(d.LeaderEpoch)))
+	}
 	return appendBool(b, 16, p.Automatic)
 }
 
@@ -113,6 +116,9 @@ func decodePartitionState(v []byte, rev int64) (p PartitionState, err error) {
 			var o Offer
 			f.err = decode(f.bytes, into{1: &o.Replica, 2: &o.BrokerEpoch, 3: &o.LeaderEpoch, 4: &o.End, 5: &o.Start})
 			p.Offers = append(p.Offers, o)
+		case 20:
+			p.Deleted = new(Deletion)
+			f.err = decode(f.bytes, into{1: &p.Deleted.Below, 2: &p.Deleted.LeaderEpoch})
 		case 16:
 			p.Automatic = f.bool()
 		case 17:

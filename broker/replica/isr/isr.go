@@ -293,11 +293,22 @@ func (r *Replicas) counts(f *follower) bool {
 // CommitStart reports whether all followers that count for the high watermark have reached a log start. From then on, no follower joins
 // with a lower one. While the ISR is smaller than min.insync.replicas, replicas outside it can become leader, so all must reach the start.
 func (r *Replicas) CommitStart(start int64) bool {
-	if slices.ContainsFunc(r.followers, func(f follower) bool { return f.logStart < start && (r.counts(&f) || !r.Enough()) }) {
-		return false
+	reached, missed := r.CommitStartInSync(start)
+	return reached && !missed
+}
+
+// CommitStartInSync is CommitStart without the followers outside the ISR. `missed` says that one of them lacks the start, and can become leader.
+func (r *Replicas) CommitStartInSync(start int64) (reached, missed bool) {
+	for _, f := range r.followers {
+		if f.logStart < start {
+			if r.counts(&f) {
+				return false, false
+			}
+			missed = !r.Enough()
+		}
 	}
 	r.start = max(r.start, start)
-	return true
+	return true, missed
 }
 
 // Joining reports whether the high watermark waits for a follower, even if it is not in the committed ISR.

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"blumfeld/controller/metadata"
 	"blumfeld/integration/wait"
 	"blumfeld/logstore/vfs"
 )
@@ -139,6 +140,30 @@ func TestFirstRetention(t *testing.T) {
 				c.wantLogStart(0)
 				wait.Pass(3 * time.Second)
 				c.wantLogStart(5)
+			})
+		})
+	}
+}
+
+// TestDeletionBelowMinISR deletes records while broker 1 is away, but can still become leader. It then leads without having seen broker 2 again.
+func TestDeletionBelowMinISR(t *testing.T) {
+	for name, end := range map[string]func(*nodes, int){"stopped": (*nodes).Stop, "killed": (*nodes).Kill} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := newNodesWithControllers(t, "unclean.leader.election.enable=true")
+				c.StartAll()
+				c.CreateTopicOn(c.Admin, topic, []int32{2, 1}, []int32{2, 1})
+				c.AlterConfig(c.Admin, kmsg.ConfigResourceTypeTopic, topic, "min.insync.replicas", "2")
+				c.writeEach(2, 10)
+				end(c, 0)
+				c.awaitStates(topic, false, func(p metadata.PartitionState) bool { return len(p.ELR) == 1 })
+				c.Check(c.deleteBefore(2, 7))
+				c.Kill(1)
+				for range 2 {
+					c.Start(0)
+					c.wantLogStart(7)
+					end(c, 0)
+				}
 			})
 		})
 	}

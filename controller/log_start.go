@@ -1,0 +1,41 @@
+package controller
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/controller/metadata"
+)
+
+// DeletedRecords is a DeleteRecords that this broker has carried out as the leader.
+type DeletedRecords struct {
+	Topic     [16]byte
+	Partition int32
+	metadata.Deletion
+}
+
+// NoteDeletedRecords makes all later leaders repeat the deletions, and returns the error of each. It needs Format6.
+func (c *Controller) NoteDeletedRecords(ctx context.Context, list []DeletedRecords) []error {
+	errs := make([]error, len(list))
+	c.updateEach(ctx, len(list), func(img *metadata.Image, i int) *change {
+		d := list[i]
+		t, ok := img.TopicByID(d.Topic)
+		if !ok || int(d.Partition) >= len(t.Partitions) {
+			errs[i] = kerr.UnknownTopicOrPartition
+			return nil
+		}
+		p := t.Partitions[d.Partition]
+		if p.Leader != c.opts.NodeID || p.LeaderEpoch != d.LeaderEpoch {
+			errs[i] = kerr.NotLeaderForPartition
+			return nil
+		}
+		if old := p.Deleted; old != nil && old.LeaderEpoch == d.LeaderEpoch && old.Below >= d.Below {
+			return nil
+		}
+		p.Deleted = &d.Deletion
+		p.PartitionEpoch++
+		return planPartition(img, t, d.Partition, p)
+	}, func(i int, err error) { errs[i] = err })
+	return errs
+}
