@@ -376,6 +376,7 @@ func (o *fetchOp) finish() Reply {
 		o.out.SessionID = o.d.Sessions.skip(o.session)
 		return answer(o.out)
 	}
+	o.refuseUnsure()
 	if o.probes && o.bytes == 0 {
 		o.refusePending()
 	}

@@ -155,6 +155,8 @@ func listOffset(d *Deps, version int16, in *kmsg.ListOffsetsRequest, topic strin
 	read := asLeader
 	if in.ReplicaID == debuggingReplica {
 		read = asReplica
+	} else if err := d.Partitions.CheckRead(p, false); err != nil {
+		return unlisted, err
 	}
 	found := unlisted
 	err = read(p, ask.CurrentLeaderEpoch, func(leaderEpoch int32) (err error) {

@@ -24,6 +24,9 @@ func (l *newLeaders) of(topic string, partition int32) (leader, epoch int32) {
 		return -1, -1
 	}
 	state := t.Partitions[partition]
+	if l.d.Partitions.Unsure() { // a client that is told a leader asks no other broker
+		return -1, -1
+	}
 	l.addBroker(state.Leader)
 	return state.Leader, state.LeaderEpoch
 }

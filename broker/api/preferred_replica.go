@@ -19,7 +19,7 @@ func selectsRack(v config.Values) bool {
 // replica qualifies if it is in sync, has the offset, and is in the consumer's rack.
 func (o *fetchOp) preferredReplica(p *replica.Partition, offset int64) int32 {
 	image := o.d.Partitions.Image()
-	if own, _ := image.Broker(o.d.NodeID); o.rack == "" || own.Rack == o.rack {
+	if own, _ := image.Broker(o.d.NodeID); o.rack == "" || own.Rack == o.rack || o.d.Partitions.Unsure() { // an unsure follower sends it back
 		return -1
 	}
 	readable := p.Readable(offset)

@@ -79,6 +79,7 @@ func (m *Member) examine(b Broker, alone func() bool) {
 		c := self.Look(signs)
 		m.health.conduct.Store(&c)
 		b.Set.Outdate(c.Outdated)
+		b.Set.Doubt(c.Unsure, c.Reminds)
 		probes.keep(image, c.Probe && !alone())
 		if c.Dismiss != degraded.Nobody {
 			b.Server.Dismiss(c.Dismiss == degraded.Everybody)

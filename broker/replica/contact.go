@@ -78,3 +78,22 @@ func (p *Partition) CheckContact() error {
 	}
 	return p.checkContact()
 }
+
+// Doubt says whether the cluster may have gone on without this broker, and whether all its readers must look for other leaders now.
+func (s *Set) Doubt(unsure, reminds bool) {
+	s.unsure.Store(unsure)
+	s.reminds.Store(reminds)
+}
+
+// Unsure reports whether CheckRead can fail.
+func (s *Set) Unsure() bool { return s.unsure.Load() }
+
+// CheckRead returns NOT_LEADER_OR_FOLLOWER if a consumer must look for another leader. A replica that may have been left behind never lets
+// a consumer wait at its end. It refuses other reads only during a reminder: this broker cannot tell a broken network from the loss of all
+// other machines, and then it has the last copy.
+func (s *Set) CheckRead(p *Partition, atEnd bool) error {
+	if s.Unsure() && (atEnd || s.reminds.Load()) && p.CheckContact() != nil {
+		return kerr.NotLeaderForPartition
+	}
+	return nil
+}

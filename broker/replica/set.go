@@ -59,6 +59,8 @@ type Set struct {
 	changes Changes
 	unknown metadata.PartitionState // of all partitions before their first Apply
 
+	unsure, reminds atomic.Bool // see Doubt
+
 	outdatedBy atomic.Int64 // see Outdate
 	uncleared  atomic.Bool  // see WasUncleared
 

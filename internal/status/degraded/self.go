@@ -9,6 +9,8 @@ const (
 	ProbeTime = 2 * time.Second
 	// remindEvery is how often an isolated broker makes its clients look for other leaders.
 	remindEvery = 5 * time.Second
+	// remindFor is how long each reminder lasts.
+	remindFor = time.Second
 )
 
 // Probe is the outcome of a question to another broker.
@@ -54,6 +56,10 @@ type Conduct struct {
 	Dismiss DisconnectScope
 	// Outdated is a revision in which other brokers have its work, and which it has not applied; or 0.
 	Outdated int64
+	// Unsure says that the cluster may have gone on without it. Brokers whose processes have ended are no reason for that.
+	Unsure bool
+	// Reminds is true from time to time while it is Unsure and misses at least half of the brokers.
+	Reminds bool
 }
 
 // Self is what a broker remembers between two looks. The zero value is a healthy broker.
@@ -102,15 +108,18 @@ func (s *Self) Look(at Signs) Conduct {
 			c.Sick = MetadataHangs
 		}
 	}
+	c.Unsure = c.Outdated > 0 || !at.Heard && s.unconfirmed >= Patience && silent > 0
+	apart := c.Unsure && silent > answered
+	c.Reminds = apart && s.sinceReminder < remindFor
 	replaced := c.Outdated > 0 || at.DiskHangs && at.Marked != "" && at.Applied == at.Known
 	switch {
 	case replaced && !s.replaced:
 		c.Dismiss = Everybody // any of their requests may wait for the disk
-	case c.Sick == Isolated && s.sinceReminder == 0:
+	case apart && s.sinceReminder == 0:
 		c.Dismiss = RecordUsers // it goes on serving those who return, because it may be the last broker
 	}
 	s.replaced = replaced
-	s.sinceReminder = lasting(s.sinceReminder, at.Passed, c.Sick == Isolated && s.sinceReminder+at.Passed < remindEvery)
+	s.sinceReminder = lasting(s.sinceReminder, at.Passed, apart && s.sinceReminder+at.Passed < remindEvery)
 	return c
 }
 
