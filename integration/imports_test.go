@@ -135,7 +135,7 @@ var allowed = map[string][]string{
 	"cli/terminal":          {"internal/lib/textfile", "internal/lib/escape"},
 	"cli/group":             {"internal/status/survey", "internal/grouphistory", "admin", "cli/call", "cli/terminal"},
 	"cli/topic":             {"internal/kafka/rpc", "internal/status/survey", "admin", "broker/config", "cli/call", "cli/terminal", "internal/lib/units", "internal/status"}, // config reads the format of --topic
-	"cli/records":           {"internal/kafka/rpc", "admin", "admin/jsonl", "cli/call", "cli/schemas", "cli/terminal", "internal/kafka/listoffsets"},
+	"cli/records":           {"cli/internal/strayread", "internal/kafka/rpc", "admin", "admin/jsonl", "cli/call", "cli/schemas", "cli/terminal", "internal/kafka/listoffsets"},
 	"cli/kafkatools":        {"admin", "cli/call", "cli/records", "cli/terminal", "internal/version"}, // Kafka's console tools are other flags for produce and consume
 
 	"controller":                 {"internal/tier", "controller/liveness", "controller/metadata", "controller/store", "internal/kafka/wire", "security/acl", "security/quota", "security/sasl", "security/token"}, // controller creates topics, elects leaders and changes configurations
@@ -264,6 +264,7 @@ var allowed = map[string][]string{
 
 	// status judges the facts that admin reads. survey adds what each broker finds in its selfcheck.
 	"internal/status/survey": {"internal/grouphistory", "admin", "internal/kafka/rpc", "internal/status"},
+	"cli/internal/strayread": {"internal/kafka/rpc", "protocol/batch"},
 	"broker/internal/strays": {"internal/tier/snapshots", "broker/peer", "broker/replica", "controller/metadata", "internal/kafka/rpc", "internal/status", "logstore", "protocol/batch", "security/acl"},
 
 	"internal/mirror/fence":   {"admin", "internal/mirror", "internal/kafka/rpc", "security/acl"},
@@ -274,7 +275,7 @@ var allowed = map[string][]string{
 	"internal/status":           {"admin"},
 
 	// cli/cluster is `blumfeld cluster`. placement computes the plan of a move, without a connection.
-	"cli/cluster":     {"admin", "admin/placement", "broker/config", "cli/call", "cli/terminal", "internal/kafka/rpc", "internal/lib/units", "internal/status", "internal/status/survey"},
+	"cli/cluster":     {"cli/records", "admin", "admin/placement", "broker/config", "cli/call", "cli/terminal", "internal/kafka/rpc", "internal/lib/units", "internal/status", "internal/status/survey"},
 	"admin/placement": {},
 	"compat/commands": {"compat/broker"}, // it starts an Apache Kafka for the tests of the commands
 

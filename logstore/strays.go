@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 
 	"blumfeld/protocol/batch"
@@ -22,14 +23,17 @@ type Stray struct {
 }
 
 // Strays returns the stray logs, sorted by folder.
-func (d *Dir) Strays() (strays []Stray, err error) {
+func (d *Dir) Strays() (strays []Stray, err error) { return d.StraysAmong(nil) }
+
+// StraysAmong is like Strays, but looks only into these folders, if there are any.
+func (d *Dir) StraysAmong(folders []string) (strays []Stray, err error) {
 	if err := d.usable(); err != nil {
 		return nil, err
 	}
 	entries, err := d.fs.ReadDir(d.path)
 	for _, e := range entries {
 		tp, _, ok := parseSuffixedFolder(e.Name, strayFolderSuffix)
-		if !ok {
+		if !ok || len(folders) > 0 && !slices.Contains(folders, e.Name) {
 			continue
 		}
 		// A folder that cannot be read must still be named.
@@ -64,15 +68,11 @@ func (d *Dir) WalkStray(folder string, visit func(header batch.Batch) error) err
 }
 
 func (d *Dir) walkFile(name string, visit func(batch.Batch) error) error {
-	f, err := d.fs.Open(name)
+	f, size, err := d.openSized(name)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return err
-	}
 	c := newCursor(f, name, 0, size)
 	return c.each(func(h header) error { return visit(h.b) })
 }

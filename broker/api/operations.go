@@ -30,6 +30,7 @@ func operations() map[rpc.Op]operation {
 		rpc.CompareStray:   {0, 0, fromFollower},
 		rpc.CheckLog:       {0, 0, fromFollower},
 		rpc.ListStrays:     {0, 0, describesCluster},
+		rpc.ReadStray:      {0, 0, describesSomething},
 		rpc.DescribeTier:   {0, 0, describesCluster},
 		rpc.DeleteStrays:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Alter, acl.Cluster()) }},
 		rpc.GroupHistory:   {0, 0, describesGroup},

@@ -11,6 +11,7 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/cli/call"
+	"blumfeld/cli/records"
 	"blumfeld/cli/terminal"
 	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/status"
@@ -20,8 +21,10 @@ import (
 const noStrays = "There are no stray folders."
 
 func straysCommand(c *call.Call) *cobra.Command {
+	read := records.StrayCommand(c, findBroker)
+	read.ValidArgsFunction = call.First(completeBrokers(c))
 	return parent(&cobra.Command{
-		Use: "strays", Short: "List or delete the folders that belong to no replica", Example: "  blumfeld cluster strays",
+		Use: "strays", Short: "List, read or delete the folders that belong to no replica", Example: "  blumfeld cluster strays",
 		RunE: run(c, func(ctx context.Context, a *admin.Client, _ []string) error {
 			l, err := a.Layout(ctx)
 			if err != nil {
@@ -35,13 +38,16 @@ func straysCommand(c *call.Call) *cobra.Command {
 			if len(rows) > 0 || len(gaps) == 0 {
 				err = printList(c, rows, noStrays, strayTable)
 			}
+			if how := status.HowToRead(rows); how != "" && !c.AsJSON {
+				c.Notef("%s\n", how)
+			}
 			return cmp.Or(append(gaps, err)...)
 		}),
-	}, c.Asks(&cobra.Command{
+	}, read, c.Asks(&cobra.Command{
 		Use: "delete BROKER [FOLDER...]", Short: "Delete these stray folders of a broker, or all, with their records", Args: cobra.MinimumNArgs(1),
 		ValidArgsFunction: completeBrokers(c), Example: "  blumfeld cluster strays delete 4",
 		RunE: run(c, func(ctx context.Context, a *admin.Client, args []string) error {
-			id, err := nodeID(args[0])
+			id, err := findBroker(ctx, a, args[0])
 			if err != nil {
 				return err
 			}
@@ -50,14 +56,19 @@ func straysCommand(c *call.Call) *cobra.Command {
 	}))
 }
 
-func deleteStrays(ctx context.Context, c *call.Call, a *admin.Client, id int32, folders []string) error {
-	l, err := a.Layout(ctx)
+func findBroker(ctx context.Context, a *admin.Client, word string) (int32, error) {
+	id, err := nodeID(word)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	if _, err := findNode(l, id); err != nil {
-		return err
+	l, err := a.Layout(ctx)
+	if err == nil {
+		_, err = findNode(l, id)
 	}
+	return id, err
+}
+
+func deleteStrays(ctx context.Context, c *call.Call, a *admin.Client, id int32, folders []string) error {
 	rows, gaps := survey.Strays(ctx, a, []int32{id})
 	if len(gaps) > 0 {
 		return gaps[0]
@@ -71,7 +82,7 @@ func deleteStrays(ctx context.Context, c *call.Call, a *admin.Client, id int32, 
 		return printList(c, rows, noStrays, strayTable)
 	}
 	count := terminal.Count(len(rows), "stray folder")
-	err = c.Confirm(ctx, fmt.Sprintf("Delete %s?", count), func(t *terminal.Terminal) {
+	err := c.Confirm(ctx, fmt.Sprintf("Delete %s?", count), func(t *terminal.Terminal) {
 		strayTable(t, rows)
 		t.Printf("They can have the last copy of records.\n")
 	})
@@ -99,9 +110,9 @@ func deleteStrays(ctx context.Context, c *call.Call, a *admin.Client, id int32, 
 }
 
 func strayTable(t *terminal.Terminal, rows []status.Stray) error {
-	table := t.Table("broker", "directory", "folder", "size")
+	table := t.Table("broker", "directory", "folder", "size", "offsets")
 	for _, s := range rows {
-		table.Row(s.Broker, s.Dir, s.Folder, size(s.Bytes))
+		table.Row(s.Broker, s.Dir, s.Folder, size(s.Bytes), s.Offsets.String())
 	}
 	return table.Flush()
 }

@@ -14,7 +14,8 @@ import (
 
 func consumeCommand(c *call.Call) *cobra.Command {
 	consumer := Consumer{Call: c}
-	var from, until, separator, layout string
+	var from, until string
+	var layout formatFlags
 	var last int64
 	var decoder schemas.Decoder
 	cmd := &cobra.Command{
@@ -39,8 +40,7 @@ func consumeCommand(c *call.Call) *cobra.Command {
 	flags.Int64VarP(&consumer.Count, "count", "n", 0, "exit after `N` records")
 	flags.BoolVarP(&consumer.ToEnd, "exit", "e", false, "exit at the present end of the topic")
 	flags.BoolVar(&consumer.Uncommitted, "uncommitted", false, "also print the records of open and aborted transactions")
-	flags.StringVarP(&separator, "key-separator", "K", "", "print the key and this `TEXT` before each value")
-	flags.StringVarP(&layout, "format", "f", "", "print each record as this `TEXT`, with kcat's letters: "+formatLetters)
+	layout.add(cmd)
 	decoder.AddFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("from", "last")
 	cmd.MarkFlagsMutuallyExclusive("group", "partition")
@@ -51,17 +51,12 @@ func consumeCommand(c *call.Call) *cobra.Command {
 			return call.Errorf(call.Usage, "--count and --last need a number above 0")
 		case flags.Changed("group") && consumer.Group == "":
 			return call.Errorf(call.Usage, "--group needs a name")
-		case flags.Changed("key-separator") && (separator == "" || c.AsJSON):
-			return call.Errorf(call.Usage, "--key-separator needs a text, and lines that are not JSON")
-		case flags.Changed("format") && (separator != "" || c.AsJSON):
-			return call.Errorf(call.Usage, "--format cannot be used with --key-separator or --json")
 		}
-		pieces, now := lineOf(separator), time.Now()
-		if flags.Changed("format") {
-			if pieces, err = parseFormat(layout); err != nil {
-				return call.Errorf(call.Usage, "--format: %w", err).Try("A format can have %s.", formatLetters)
-			}
+		pieces, err := layout.pieces(cmd, c)
+		if err != nil {
+			return err
 		}
+		now := time.Now()
 		if consumer.Start, err = parseStart(from, now); err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"blumfeld/admin/jsonl"
@@ -21,6 +22,30 @@ import (
 
 const formatLetters = `%s value, %k key, %h headers, %t topic, %p partition, %o offset, %T timestamp, %S and %K lengths, %R length in 4 bytes, ` +
 	`%%, \n, \r, \t, \xNN`
+
+// formatFlags say how records are printed.
+type formatFlags struct{ separator, layout string }
+
+func (f *formatFlags) add(cmd *cobra.Command) {
+	cmd.Flags().StringVarP(&f.separator, "key-separator", "K", "", "print the key and this `TEXT` before each value")
+	cmd.Flags().StringVarP(&f.layout, "format", "f", "", "print each record as this `TEXT`, with kcat's letters: "+formatLetters)
+}
+
+func (f *formatFlags) pieces(cmd *cobra.Command, c *call.Call) ([]piece, error) {
+	switch flags := cmd.Flags(); {
+	case flags.Changed("key-separator") && (f.separator == "" || c.AsJSON):
+		return nil, call.Errorf(call.Usage, "--key-separator needs a text, and lines that are not JSON")
+	case !flags.Changed("format"):
+		return lineOf(f.separator), nil
+	case f.separator != "" || c.AsJSON:
+		return nil, call.Errorf(call.Usage, "--format cannot be used with --key-separator or --json")
+	}
+	pieces, err := parseFormat(f.layout)
+	if err != nil {
+		return nil, call.Errorf(call.Usage, "--format: %w", err).Try("A format can have %s.", formatLetters)
+	}
+	return pieces, nil
+}
 
 // piece is a part of a format string: one of kcat's letters, or else a text.
 type piece struct {

@@ -96,17 +96,24 @@ func produce(ctx context.Context, p Producer) error {
 		c.Notef("Wrote %s to %s.\n", terminal.Count(n, "record"), p.Topic)
 	}
 	switch {
-	case errors.Is(err, errNoTopic):
-		return call.Errorf(call.NotFound, "%w", err).Try("The broker does not create topics by itself. Run blumfeld topic create %s.", p.Topic)
-	case errors.Is(err, errNoPartition):
-		return call.Errorf(call.NotFound, "%w", err).Try("Run blumfeld topic add-partitions, or let the keys decide with --partition auto.")
-	case errors.Is(err, errTooLarge), errors.Is(err, kerr.MessageTooLarge):
-		return call.Errorf(call.Failed, "%w", err).Try("Raise max.message.bytes with blumfeld topic alter.")
 	case errors.Is(err, kerr.InvalidRecord):
 		return call.Errorf(call.Failed, "%w", err).Try("If the topic is compacted, each record needs a key: see --key and --key-separator. " +
 			"If it validates schemas, write JSON without --raw: then an error names the field. See blumfeld schema list.")
 	case errors.Is(err, jsonl.ErrNoRecord):
 		return call.Errorf(call.Failed, "%w", err).Try(`With --json, a line is like {"key":"k","value":"v"}. Without it, the line is the value.`)
+	}
+	return explainWrite(err, p.Topic)
+}
+
+// explainWrite adds the exit code and the remedy to the errors that do not depend on the kind of input.
+func explainWrite(err error, topic string) error {
+	switch {
+	case errors.Is(err, errNoTopic):
+		return call.Errorf(call.NotFound, "%w", err).Try("The broker does not create topics by itself. Run blumfeld topic create %s.", topic)
+	case errors.Is(err, errNoPartition):
+		return call.Errorf(call.NotFound, "%w", err).Try("Run blumfeld topic add-partitions, or let the keys decide with --partition auto.")
+	case errors.Is(err, errTooLarge), errors.Is(err, kerr.MessageTooLarge):
+		return call.Errorf(call.Failed, "%w", err).Try("Raise max.message.bytes with blumfeld topic alter.")
 	}
 	return err
 }
@@ -134,13 +141,9 @@ func (f *produceFlags) parser(asJSON bool) (func(line []byte) (*kgo.Record, erro
 		}
 		headers = append(headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
 	}
-	partition := int32(AnyPartition)
-	if f.partition != "" && f.partition != "auto" {
-		n, err := strconv.ParseUint(f.partition, 10, 31)
-		if err != nil {
-			return nil, fmt.Errorf("the partition %q is neither a number nor auto", f.partition)
-		}
-		partition = int32(n)
+	partition, err := parsePartition(f.partition)
+	if err != nil {
+		return nil, err
 	}
 	parse := f.parseText
 	if asJSON {
@@ -163,6 +166,17 @@ func (f *produceFlags) parser(asJSON bool) (func(line []byte) (*kgo.Record, erro
 		r.Headers = append(r.Headers, headers...)
 		return r, nil
 	}, nil
+}
+
+func parsePartition(text string) (int32, error) {
+	if text == "" || text == "auto" {
+		return AnyPartition, nil
+	}
+	n, err := strconv.ParseUint(text, 10, 31)
+	if err != nil {
+		return 0, fmt.Errorf("the partition %q is neither a number nor auto", text)
+	}
+	return int32(n), nil
 }
 
 func (f *produceFlags) parseText(line []byte) (*kgo.Record, error) {

@@ -47,6 +47,7 @@ type Producer struct {
 // production is the state of Producer.Run.
 type production struct {
 	Producer
+	unit  string // what the numbers of the records count
 	topic *topic
 	limit atomic.Int32 // the topic's max.message.bytes
 	sent  chan sent
@@ -54,14 +55,19 @@ type production struct {
 
 // sent is a record on its way.
 type sent struct {
-	line   int
+	number int64
 	result chan error
 }
 
 // Run returns the number of acknowledged records. It returns no error only if these are all records of the input. It stops at the first
 // line that fails. When ctx ends, it still waits for the records that it has read, and then returns the error of ctx.
 func (p Producer) Run(ctx context.Context) (acknowledged int, err error) {
-	s := &production{Producer: p, sent: make(chan sent, maxUnacknowledged)}
+	return p.run(ctx, "line", (*production).sendLines)
+}
+
+// run is Run for any source of records.
+func (p Producer) run(ctx context.Context, unit string, sendAll func(*production, context.Context) error) (acknowledged int, err error) {
+	s := &production{Producer: p, unit: unit, sent: make(chan sent, maxUnacknowledged)}
 	s.limit.Store(1 << 20)
 	client, err := p.Call.Client(append([]kgo.Opt{
 		kgo.DefaultProduceTopic(p.Topic),
@@ -81,7 +87,7 @@ func (p Producer) Run(ctx context.Context) (acknowledged int, err error) {
 	defer stop()
 	ended, interrupted := make(chan error, 1), ctx.Done()
 	// Run does not always wait for this goroutine, because only the end of the process can interrupt a read of standard input.
-	go func() { ended <- s.sendLines(reading) }()
+	go func() { ended <- sendAll(s, reading) }()
 	for finished := false; !finished || len(s.sent) > 0; {
 		select {
 		case r := <-s.sent:
@@ -108,14 +114,14 @@ func (s *production) await(r sent) error {
 		err = fmt.Errorf("no acknowledgement after %v: %w", s.Call.Timeout, context.DeadlineExceeded)
 	}
 	if err != nil {
-		return fmt.Errorf("line %d (later lines may be written): %w", r.line, err)
+		return fmt.Errorf("%s %d (later %ss may be written): %w", s.unit, r.number, s.unit, err)
 	}
 	return nil
 }
 
 func (s *production) sendLines(ctx context.Context) error {
 	in := bufio.NewReaderSize(s.Call.In, 64<<10)
-	for number := 1; ; number++ {
+	for number := int64(1); ; number++ {
 		line, err := readLine(in, maxLine)
 		if ctx.Err() != nil { // Ctrl-C also ends the writer of a pipe, perhaps inside a line
 			return ctx.Err()
@@ -123,8 +129,12 @@ func (s *production) sendLines(ctx context.Context) error {
 		if err == io.EOF {
 			return nil
 		}
+		var r *kgo.Record
 		if err == nil {
-			err = s.send(ctx, number, line)
+			r, err = s.Parse(line)
+		}
+		if err == nil && r != nil {
+			err = s.send(ctx, number, r)
 		}
 		if err != nil {
 			return fmt.Errorf("line %d: %w", number, err)
@@ -152,15 +162,9 @@ func readLine(in *bufio.Reader, limit int) ([]byte, error) {
 
 var errTooLarge = errors.New("the record is too large")
 
-func (s *production) send(ctx context.Context, number int, line []byte) error {
-	r, err := s.Parse(line)
-	if err != nil || r == nil {
+func (s *production) send(ctx context.Context, number int64, r *kgo.Record) error {
+	if err := s.openTopic(ctx); err != nil { // only a record creates the topic, not an empty input
 		return err
-	}
-	if s.topic.leaders == nil { // only a record creates the topic, not an empty input
-		if err := s.openTopic(ctx); err != nil {
-			return err
-		}
 	}
 	if r.Partition != AnyPartition {
 		if err := s.topic.check(r.Partition); err != nil {
@@ -180,8 +184,11 @@ func (s *production) send(ctx context.Context, number int, line []byte) error {
 	return nil
 }
 
-// openTopic finds or creates the topic, and learns how large a batch may be.
+// openTopic finds or creates the topic once, and learns how large a batch may be.
 func (s *production) openTopic(ctx context.Context) error {
+	if s.topic.leaders != nil {
+		return nil
+	}
 	if err := s.topic.open(ctx, true); err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-// Package strays owns what becomes of the folders that belong to no replica: a broker names them, deletes them for a user, and deletes by
+// Package strays owns what becomes of the folders that belong to no replica: a broker names, reads and deletes them for a user, and deletes by
 // itself those whose records the cluster provably has. It must not know how a folder became a stray, or how replicas are moved.
 package strays
 
@@ -28,7 +28,7 @@ type Manager struct {
 
 // Operations returns the handlers of the calls.
 func (m *Manager) Operations() map[rpc.Op]rpc.Handler {
-	return map[rpc.Op]rpc.Handler{rpc.ListStrays: m.list, rpc.DeleteStrays: m.delete, rpc.CompareStray: m.serveComparison}
+	return map[rpc.Op]rpc.Handler{rpc.ListStrays: m.list, rpc.ReadStray: m.read, rpc.DeleteStrays: m.delete, rpc.CompareStray: m.serveComparison}
 }
 
 type stray struct {
@@ -36,13 +36,20 @@ type stray struct {
 	dir *logstore.Dir
 }
 
-func (m *Manager) find() (all []stray, _ error) {
+// find returns the strays with these folders, or all.
+func (m *Manager) find(folders ...string) (all []stray, _ error) {
+	image := m.Set.Image()
 	for _, d := range m.Set.Dirs() {
-		found, err := d.Strays()
+		found, err := d.StraysAmong(folders)
 		if err != nil && d.Offline() == nil {
 			return nil, err
 		}
 		for _, s := range found {
+			if image != nil {
+				if t, ok := image.TopicByID(s.TopicID); ok { // rights need the whole name
+					s.Topic = t.Name
+				}
+			}
 			all = append(all, stray{s, d})
 		}
 	}
@@ -56,8 +63,12 @@ type listed struct {
 }
 
 func (m *Manager) describe(s stray) listed {
+	var offsets *status.StrayOffsets
+	if start, end := s.dir.StrayOffsets(s.Stray); start >= 0 {
+		offsets = &status.StrayOffsets{Start: start, End: end}
+	}
 	return listed{
-		status.Stray{Broker: m.NodeID, Dir: s.dir.Path(), Folder: s.Folder, Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes},
+		status.Stray{Broker: m.NodeID, Dir: s.dir.Path(), Folder: s.Folder, Topic: s.Topic, Partition: s.Partition, Bytes: s.Bytes, Offsets: offsets},
 		func(context.Context) error { return s.dir.DeleteStray(s.Folder) },
 	}
 }

@@ -1,0 +1,178 @@
+package logstore
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"path"
+	"slices"
+	"strings"
+
+	"blumfeld/logstore/vfs"
+	"blumfeld/protocol/batch"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+const (
+	// maxStrayScan is the most bytes whose headers StrayOffsets reads.
+	maxStrayScan = 17 << 20
+	// maxStrayBatch bounds what a damaged length can allocate. It is the default of socket.request.max.bytes.
+	maxStrayBatch = 100 << 20
+)
+
+// StrayOffsets returns the range of a stray's offsets, from little more than the names of its files. An unknown offset is -1.
+func (d *Dir) StrayOffsets(s Stray) (start, end int64) {
+	files, _ := d.fs.ReadDir(d.file(s.Folder))
+	var bases []int64
+	for _, f := range files {
+		if base, ok := parseFileName(f.Name, logSuffix); ok {
+			bases = append(bases, base)
+		}
+	}
+	if len(bases) == 0 {
+		return -1, -1
+	}
+	if end, ok := cutEnd(files); ok {
+		return bases[0], end
+	}
+	return bases[0], d.straySegmentEnd(d.file(s.Folder), bases[len(bases)-1])
+}
+
+func (d *Dir) straySegmentEnd(folder string, base int64) (end int64) {
+	f, size, err := d.openSized(fileName(folder, base, logSuffix))
+	if err != nil {
+		return -1
+	}
+	defer f.Close()
+	var entry [4]byte // an index ends with the position of a late batch
+	if index, n, err := d.openSized(fileName(folder, base, indexSuffix)); err == nil {
+		_, _ = index.ReadAt(entry[:], max(0, n-4))
+		index.Close()
+	}
+	pos := int64(binary.BigEndian.Uint32(entry[:]))
+	if pos >= size {
+		pos = 0
+	}
+	if size-pos > maxStrayScan {
+		return -1
+	}
+	end = base
+	if c := newCursor(f, folder, pos, size); c.each(func(h header) error { end = h.b.LastOffset() + 1; return nil }) != nil {
+		return -1
+	}
+	return end
+}
+
+func (d *Dir) openSized(name string) (vfs.File, int64, error) {
+	f, err := d.fs.Open(name)
+	if err != nil {
+		return nil, 0, err
+	}
+	size, err := f.Size()
+	if err != nil {
+		return nil, 0, errors.Join(err, f.Close())
+	}
+	return f, size, nil
+}
+
+// StrayPosition is a place in a stray. The zero value is its beginning.
+type StrayPosition struct{ File, Byte int64 }
+
+// StrayPage describes what ReadStray has read.
+type StrayPage struct {
+	Skipped int64 // bytes before its batches that cannot be read
+	Next    StrayPosition
+	Last    bool
+}
+
+// ReadStray reads about maxBytes of a stray, and calls `visit` with each batch that has the right checksum. `visit` must not keep it.
+func (d *Dir) ReadStray(s Stray, at StrayPosition, maxBytes int, visit func(batch.Batch)) (page StrayPage, _ error) {
+	files, err := d.fs.ReadDir(d.file(s.Folder))
+	files = slices.DeleteFunc(files, func(f vfs.Entry) bool { return path.Ext(strings.TrimSuffix(f.Name, swapSuffix)) != logSuffix })
+	switch {
+	case err != nil:
+		return page, err
+	case len(files) == 0 && at == StrayPosition{}:
+		return StrayPage{Last: true}, nil
+	case at.File < 0 || at.File >= int64(len(files)) || at.Byte < 0:
+		return page, fmt.Errorf("%s has no position %v", s.Folder, at)
+	}
+	name := files[at.File].Name
+	f, size, err := d.openSized(path.Join(d.path, s.Folder, name))
+	if err != nil {
+		return page, err
+	}
+	defer f.Close()
+	base, isSegment := parseFileName(name, logSuffix)
+	r := salvager{batchReader{f: f, path: name, pos: at.Byte, end: size, chunk: verifyChunk}, base}
+	if isSegment {
+		page.Skipped, err = r.read(maxBytes, visit)
+	} else { // only the record of its log knew whether the result of an interrupted compaction counts
+		page.Skipped, r.pos = size, size
+	}
+	if page.Next = (StrayPosition{at.File, r.pos}); r.pos >= size {
+		page.Next = StrayPosition{File: at.File + 1}
+	}
+	page.Last = page.Next.File == int64(len(files))
+	return page, err
+}
+
+// salvager reads a segment, and finds the next batch after damage.
+type salvager struct {
+	batchReader
+	base int64
+}
+
+// read passes damage, and then visits batches up to the next damage. All bytes that it checks count against the budget.
+func (r *salvager) read(budget int, visit func(batch.Batch)) (skipped int64, _ error) {
+	for found := false; r.pos < r.end && budget > 0; {
+		if len(r.buffered()) < batch.HeaderSize {
+			if _, err := r.fill(0); err != nil {
+				return 0, err
+			}
+		}
+		size, step := r.sizeAt(r.pos, r.buffered()), int64(1)
+		if budget -= max(size, 1); found && budget < 0 {
+			break
+		}
+		if size > 0 {
+			b, err := r.next()
+			if err == nil {
+				found = true
+				visit(b)
+				continue
+			}
+			if _, damaged := errors.AsType[*kerr.Error](err); !damaged {
+				return 0, err
+			}
+			if r.isBoundary(r.pos + int64(size)) { // a search could take a record's value for a batch
+				step = int64(size)
+			}
+		}
+		if found {
+			break
+		}
+		r.pos, skipped = r.pos+step, skipped+step
+	}
+	return skipped, nil
+}
+
+// sizeAt returns the size of a batch if p, which is from this position, looks like its header. Otherwise it returns 0.
+func (r *salvager) sizeAt(pos int64, p batch.Batch) int {
+	if len(p) < batch.HeaderSize || p.Magic() != batch.Magic || p.LastOffset() < r.base || p.LastOffset()-r.base > math.MaxInt32 {
+		return 0
+	}
+	if size, err := batch.SizeOf(p); err == nil && int64(size) <= min(r.end-pos, maxStrayBatch) {
+		return size
+	}
+	return 0
+}
+
+func (r *salvager) isBoundary(pos int64) bool {
+	var p [batch.HeaderSize]byte
+	n, err := r.f.ReadAt(p[:], pos)
+	return n == 0 && err == io.EOF || r.sizeAt(pos, p[:n]) > 0
+}
