@@ -141,6 +141,7 @@ func (w *world) audit(s status, r *reading) {
 	})
 	w.logf("records: %+v", w.Fates)
 	w.must(err)
+	w.must(w.readStrays(s, disks, r.served))
 	if w.lostLast {
 		w.doubts.markers = len(r.txns.Txns)
 	}

@@ -189,8 +189,9 @@ func (l *ledger) forget(topics func(string) bool) {
 }
 
 type stray struct {
-	Broker        int
-	Folder, Topic string
+	Broker             int
+	Dir, Folder, Topic string
+	Offsets            *struct{} // nil in the bucket, and on a broker that cannot read strays
 }
 
 // settleStrays demands what the standby has served of some topics. Then it deletes their strays, which would hide a later loss.

@@ -12,6 +12,7 @@ type status struct {
 	Well                 bool
 	Brokers, Controllers []struct{ ID int }
 	Problems, Notes      []finding
+	Strays               []stray
 
 	mirrors []finding // taken from Problems, because they need a look at both clusters
 	text    string
