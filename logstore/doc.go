@@ -1,5 +1,5 @@
 // Package logstore stores the records of partitions in files. A log consists of segments with their indexes, leader
-// epochs and producer state. The package recovers logs after a crash and deletes old records.
+// epochs, producer state and lineage (see lineage.go). The package recovers logs after a crash and deletes old records.
 //
 // A [Dir] is one log directory. A [Log] is the log of one partition. A [Slice] has consecutive batches of a log, for a
 // reader.

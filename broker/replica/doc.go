@@ -18,12 +18,11 @@
 // committed.
 //
 // On a leader, the package isr decides which followers count for the high watermark, and [Partition.ProposeISR] proposes
-// changes. On a follower, [Partition.NextFetch] returns the position at which the replica continues, and
-// [Partition.AppendFetched], [Partition.Diverged] and [Partition.Restart] take the leader's answers. The package follow has
-// the rules for the changes of the follower's log.
+// changes. On a follower, [Partition.NextPosition] returns the position at which the replica continues, and [Partition.Take] takes the
+// leader's answer. The package replication has the rules for both.
 //
 // Each replica compacts its log by itself. If the leader has removed a tombstone or a marker that a follower has not copied,
-// [Partition.CheckPurges] makes this follower copy the whole log again. Such a follower lacks committed records, so it is neither in
+// this follower copies the whole log again. Such a follower lacks committed records, so it is neither in
 // the ISR nor in the ELR. While it copies, the leader keeps its tombstones and markers.
 //
 // [Waiter] is a Fetch request that waits for more records in many partitions. Each append tells the waiters of its
