@@ -59,6 +59,8 @@ var allowed = map[string][]string{
 	"internal/tier/catalog":       {"controller", "controller/metadata", "internal/bucket", "internal/tier"},
 	"internal/tier/uploader":      {"broker/replica", "controller", "controller/metadata", "internal/bucket", "internal/tier", "logstore", "protocol/batch"}, // not below broker, so that the simulation can run it
 	"internal/lib/background":     {},
+	"internal/lib/clocktest":      {},
+	"internal/lib/heaptest":       {},
 	"internal/lib/histogram":      {},
 	"internal/lib/units":          {},
 	"internal/version":            {},
@@ -292,8 +294,8 @@ var allowed = map[string][]string{
 	"compat/tier":                {},
 }
 
-// everywhere lists the small packages that every package may import. Only tests and their tools need integration/wait.
-var everywhere = []string{"internal/lib/background", "internal/lib/backoff", "internal/lib/histogram", "integration/wait"}
+// everywhere lists the small packages that every package may import. Only tests and their tools need the last three.
+var everywhere = []string{"internal/lib/background", "internal/lib/backoff", "internal/lib/histogram", "internal/lib/clocktest", "internal/lib/heaptest", "integration/wait"}
 
 // allowedInTests lists additional packages that test files may import.
 var allowedInTests = map[string][]string{

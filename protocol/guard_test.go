@@ -6,10 +6,11 @@ import (
 	"errors"
 	"math"
 	"reflect"
-	"runtime"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/internal/lib/heaptest"
 )
 
 // everyVersion calls f for each request and version that kmsg knows.
@@ -73,11 +74,7 @@ func TestLayouts(t *testing.T) {
 // bytes. This is less than f allocates without the race detector, so a test with an upper
 // limit does not fail wrongly.
 func allocated(f func()) uint64 {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	f()
-	runtime.ReadMemStats(&after)
-	used := after.TotalAlloc - before.TotalAlloc
+	used := heaptest.Allocated(f)
 	if underRace {
 		used /= 3
 	}

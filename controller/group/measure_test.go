@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"blumfeld/controller/etcd"
+	"blumfeld/internal/lib/heaptest"
 )
 
 // The benchmark in this file uses etcd. Run the benchmark by name:
@@ -33,7 +34,7 @@ func BenchmarkEmptyGroups(b *testing.B) {
 	store, log := openEtcd(b), newMemLog()
 	c := New(Options{Store: store, Offsets: log, Config: testConfig()})
 	start(b, c, &disk{log: log})
-	before := heapInUse()
+	before := heaptest.Live()
 	var wg sync.WaitGroup
 	var next atomic.Int64
 	for range 64 {
@@ -51,7 +52,7 @@ func BenchmarkEmptyGroups(b *testing.B) {
 		})
 	}
 	wg.Wait()
-	all := heapInUse()
+	all := heaptest.Live()
 	if n := len(list(b, c, ListFilter{States: []string{"Empty"}})); n != b.N {
 		b.Errorf("%d groups are Empty, want %d", n, b.N)
 	}
@@ -59,14 +60,5 @@ func BenchmarkEmptyGroups(b *testing.B) {
 	runtime.KeepAlive(store)
 	c = nil
 	b.ReportMetric(float64(all-before)/float64(b.N), "B/group")
-	b.ReportMetric(float64(all-heapInUse())/float64(b.N), "B/group-here")
-}
-
-// heapInUse returns the size of all live objects on the heap, in bytes.
-func heapInUse() int64 {
-	runtime.GC()
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
+	b.ReportMetric(float64(all-heaptest.Live())/float64(b.N), "B/group-here")
 }

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
 
 	"blumfeld/controller/store"
+	"blumfeld/internal/lib/heaptest"
 )
 
 // checkImage checks that all ways to find a topic give the same result, and that the counts are right.
@@ -153,13 +153,11 @@ func TestSharing(t *testing.T) {
 // allocated returns the average number of bytes that f allocates.
 func allocated(f func()) uint64 {
 	const runs = 200
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	for range runs {
-		f()
-	}
-	runtime.ReadMemStats(&after)
-	return (after.TotalAlloc - before.TotalAlloc) / runs
+	return heaptest.Allocated(func() {
+		for range runs {
+			f()
+		}
+	}) / runs
 }
 
 // TestDamagedKeys checks that Load reports damaged keys and skips them.

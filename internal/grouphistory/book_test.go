@@ -1,11 +1,12 @@
 package grouphistory
 
 import (
-	"runtime"
 	"strings"
 	"testing"
 	"time"
 	"unicode/utf8"
+
+	"blumfeld/internal/lib/heaptest"
 )
 
 func TestLastEvents(t *testing.T) {
@@ -26,23 +27,17 @@ func TestLastEvents(t *testing.T) {
 }
 
 func TestManyGroupsWithHugeTexts(t *testing.T) {
-	heap := func() int {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		return int(m.HeapAlloc)
-	}
 	for _, text := range []string{"end", "\xff" + strings.Repeat("€", 10_000) + "end"} {
 		var b Book
 		logs := make([]Log, 100_000)
-		before := heap()
+		before := heaptest.Live()
 		e := Event{Time: time.Unix(1, 0), Kind: Left, Reason: text, Client: Client{MemberID: text, ClientID: text}}
 		for i := range logs {
 			if b.Add(&logs[i], e); i%1000 == 0 {
 				b.Add(&logs[0], e)
 			}
 		}
-		if used := heap() - before; used > 9<<20 {
+		if used := heaptest.Live() - before; used > 9<<20 {
 			t.Errorf("the events need %d bytes", used)
 		}
 		busy, quiet := logs[0].History(time.Time{}), logs[1].History(time.Time{})

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/internal/lib/heaptest"
 )
 
 // TestFilter checks with every codec that the kept records do not change, and that the
@@ -154,7 +156,7 @@ func TestFilterHostile(t *testing.T) {
 	}
 	// A count of 2^31-1 in the header allocates nothing.
 	claim := edit(withPayload(None, 1, nil), put32(countAt, 1<<31-1))
-	if used := allocated(func() { claim.AppendFiltered(nil, f) }); used > 1<<20 {
+	if used := heaptest.Allocated(func() { claim.AppendFiltered(nil, f) }); used > 1<<20 {
 		t.Errorf("AppendFiltered allocated %d bytes for a batch with a wrong count, want at most 1 MiB", used)
 	}
 	var big []byte
@@ -166,7 +168,7 @@ func TestFilterHostile(t *testing.T) {
 	var out []byte
 	var err error
 	i := 0
-	used := allocated(func() {
+	used := heaptest.Allocated(func() {
 		out, _, err = bomb.AppendFiltered(nil, Filter{Keep: func(Record) bool { i++; return i%2 == 0 }})
 	})
 	if err != nil || used > 12<<20 {

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/internal/lib/heaptest"
 )
 
 func addSeeds(f *testing.F) {
@@ -113,7 +115,7 @@ func FuzzRecords(f *testing.F) {
 		}
 		var sum RecordSummary
 		var err error
-		used := allocated(func() { sum, err = b.ValidateRecords(anyTime) })
+		used := heaptest.Allocated(func() { sum, err = b.ValidateRecords(anyTime) })
 		if most := uint64(20<<20 + 2*zstdWindowRatio*len(b)); used > most {
 			t.Fatalf("ValidateRecords allocated %d bytes for a batch of %d bytes, want at most %d", used, len(b), most)
 		}

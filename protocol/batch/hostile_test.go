@@ -5,21 +5,13 @@ import (
 	"compress/gzip"
 	"encoding/binary"
 	"errors"
-	"runtime"
 	"testing"
 
 	"github.com/pierrec/lz4/v4"
 	"github.com/twmb/franz-go/pkg/kerr"
-)
 
-// allocated returns the number of bytes that f allocates.
-func allocated(f func()) uint64 {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	f()
-	runtime.ReadMemStats(&after)
-	return after.TotalAlloc - before.TotalAlloc
-}
+	"blumfeld/internal/lib/heaptest"
+)
 
 // scaled returns a size for test data: n, or a sixteenth under the race detector. The detector makes compression twenty
 // times slower, and finds nothing in a test with one goroutine.
@@ -120,7 +112,7 @@ func TestBombs(t *testing.T) {
 		b := withPayload(c.codec, c.count, c.payload)
 		// All records have offset 0, which ValidateRecords would refuse.
 		var err error
-		used := allocated(func() { _, err = validateOffsetsAside(b) })
+		used := heaptest.Allocated(func() { _, err = validateOffsetsAside(b) })
 		if !errors.Is(err, c.want) || c.want != nil && !errors.Is(err, kerr.InvalidRecord) {
 			t.Errorf("%s: error %v, want %v", c.name, err, c.want)
 		}

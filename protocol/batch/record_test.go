@@ -16,6 +16,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/internal/lib/heaptest"
 )
 
 var codecs = []Codec{None, Gzip, Snappy, LZ4, Zstd}
@@ -187,7 +189,7 @@ func TestRecompress(t *testing.T) {
 	}
 	bomb := withPayload(Zstd, 1, zstdZeros(128<<10, 1, 512))
 	var err error
-	if used := allocated(func() { _, err = bomb.Recompress(Compression{}, 1<<20) }); !errors.Is(err, kerr.MessageTooLarge) || used > 6<<20 {
+	if used := heaptest.Allocated(func() { _, err = bomb.Recompress(Compression{}, 1<<20) }); !errors.Is(err, kerr.MessageTooLarge) || used > 6<<20 {
 		t.Errorf("Recompress of a zstd bomb: error %v, want MESSAGE_TOO_LARGE; it allocated %d bytes, want at most 6 MiB", err, used)
 	}
 }

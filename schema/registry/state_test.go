@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"blumfeld/internal/lib/heaptest"
 )
 
 func TestRecordsHaveConfluentsFormat(t *testing.T) {
@@ -286,19 +288,13 @@ func load(records []Record) *State {
 }
 
 func BenchmarkLoad100000(b *testing.B) {
-	heap := func() float64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		return float64(m.HeapAlloc) / (1 << 20)
-	}
 	records := manyRecords(100_000)
-	before := heap()
+	before := heaptest.Live()
 	var s *State
 	for b.Loop() {
 		s = load(records)
 	}
-	b.ReportMetric(heap()-before, "MiB")
+	b.ReportMetric(float64(heaptest.Live()-before)/(1<<20), "MiB")
 	runtime.KeepAlive(records)
 	if got := s.Subjects("", Live); len(got) != len(records)/10 || !slices.IsSorted(got) {
 		b.Errorf("%d subjects", len(got))

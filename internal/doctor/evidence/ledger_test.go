@@ -1,7 +1,6 @@
 package evidence
 
 import (
-	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 
 	"blumfeld/internal/doctor"
 	"blumfeld/internal/doctor/writetimes"
+	"blumfeld/internal/lib/heaptest"
 	"blumfeld/protocol/batch"
 )
 
@@ -19,15 +19,8 @@ func signsOf(l *Ledger) (r doctor.Report) {
 	return r
 }
 
-func heap() int64 {
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
-}
-
 func TestManyLongIDs(t *testing.T) {
-	l, now, before := new(Ledger), time.Unix(1, 0), heap()
+	l, now, before := new(Ledger), time.Unix(1, 0), heaptest.Live()
 	long := strings.Repeat("x", 32000)
 	for i := range int64(100_000) {
 		id := "x" + strconv.FormatInt(i, 36)
@@ -39,7 +32,7 @@ func TestManyLongIDs(t *testing.T) {
 		c.Reads(id, false, now)
 		c.Close(now, true)
 	}
-	if grown := heap() - before; grown > 2<<20 || len(signsOf(l).Dropped) == 0 {
+	if grown := heaptest.Live() - before; grown > 2<<20 || len(signsOf(l).Dropped) == 0 {
 		t.Errorf("the ledger has %d bytes, and admits the loss of %v", grown, signsOf(l).Dropped)
 	}
 }
