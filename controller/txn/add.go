@@ -43,7 +43,7 @@ func (m *machine) add(e addEvent, now int64) []effect {
 		return []effect{reply{e.to, error(kerr.UnknownServerError)}}
 	}
 	if m.meta.state != Ongoing {
-		next.start = now
+		next.start, m.openSince = now, now
 	}
 	next.version = 0
 	if r.Version > 3 {

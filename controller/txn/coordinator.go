@@ -69,9 +69,11 @@ func New(o Options) *Coordinator {
 }
 
 func newCore(ctx context.Context, o *Options, spawn func(func())) *core {
+	now := o.Now()
 	return &core{
 		Loop: shard.NewLoop[call, batch](), opts: o, ctx: ctx, spawn: spawn, loaders: maxLoaders, partitions: make(map[int32]*partition),
-		startedAt: millis(o.Now()), lazyAt: never, fetchOnDemand: true, // reserve no producer ids before a request needs one
+		startedAt: millis(now), readAt: now, steadySince: now, lazyAt: never,
+		fetchOnDemand: true, // reserve no producer ids before a request needs one
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"blumfeld/controller/shard"
 	"blumfeld/controller/store"
 	"blumfeld/integration/wait"
+	"blumfeld/internal/lib/clocktest"
 )
 
 // These tests run the Coordinator with its goroutines and a store in memory. Most use the fake clock of synctest.
@@ -221,7 +222,8 @@ func TestTimeoutAfterChange(t *testing.T) {
 		"many new coordinators":         {coordinators: 15, left: 5 * time.Second},
 		"the timeout ends during a gap": {coordinators: 1, pause: 2 * time.Minute},
 		"the new clock is behind":       {coordinators: 1, clock: -time.Hour, left: 59 * time.Second},
-		"the clock is set back":         {clock: -time.Hour, left: 60 * time.Second},
+		"the clock is set back":         {clock: -time.Hour, left: 20 * time.Second},
+		"the clock jumps ahead":         {clock: time.Hour, left: 20 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -229,7 +231,7 @@ func TestTimeoutAfterChange(t *testing.T) {
 				l := &fakeLeaders{}
 				o := Options{Store: store.NewMem(), PartitionOf: partitionOf, Config: DefaultConfig(), Markers: l,
 					NextProducerID: func(context.Context) (int64, error) { return 1000, nil },
-					Now:            func() time.Time { return time.Now().Add(time.Duration(clock.Load())) }}
+					Now:            func() time.Time { return clocktest.Jumped(time.Now(), time.Duration(clock.Load())) }}
 				start := func() *Coordinator {
 					c := New(o)
 					t.Cleanup(c.Close)

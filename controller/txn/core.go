@@ -43,7 +43,9 @@ type core struct {
 	toRaise     []*partition  // partitions that need a higher coordinator epoch
 	toReload    []*partition  // partitions whose ids must be read again after a failed write
 	batch       *batch        // the batch that is being written; nil: none
-	now         int64
+	now         int64         // by the wall clock, like the stored times
+	readAt      time.Time     // the reading that `now` is from
+	steadySince time.Time     // the first reading after the last jump of the wall clock
 
 	spareIDs      []int64 // reserved producer ids
 	waitingForID  []call  // calls that wait for a producer id
@@ -56,10 +58,7 @@ func (s *core) transactionVersion() int16 { return s.opts.TransactionVersion() }
 
 // Process implements [shard.Core].
 func (s *core) Process(finished *batch, calls []call) *batch {
-	before := s.now
-	if s.now = millis(s.opts.Now()); s.now < before {
-		s.rewind()
-	}
+	s.readClock()
 	if finished != nil {
 		s.finish(finished)
 	}
@@ -71,15 +70,26 @@ func (s *core) Process(finished *batch, calls []call) *batch {
 	return s.next()
 }
 
-// rewind is called when the clock was set back. No timer may then wait until the clock has caught up.
-func (s *core) rewind() {
-	s.startedAt = min(s.startedAt, s.now)
-	if s.lazyAt != never {
-		s.lazyAt = s.now
+// readClock sets `now`. If the wall clock has jumped, all timeouts move with it, so each keeps the time that it has left.
+func (s *core) readClock() {
+	const leastJump = 100 // ms; the two clocks are not read at the same instant
+	s.readAt = s.opts.Now()
+	s.now = millis(s.readAt)
+	jump := s.now - millis(s.steadySince.Add(s.readAt.Sub(s.steadySince)))
+	if -leastJump < jump && jump < leastJump {
+		return
 	}
+	s.steadySince = s.readAt
+	move := func(at int64) int64 {
+		if at == never {
+			return never
+		}
+		return at + jump
+	}
+	s.startedAt, s.lazyAt = move(s.startedAt), move(s.lazyAt)
 	for _, p := range s.partitions {
 		for _, t := range p.txns {
-			t.rewind(s.now)
+			t.openSince, t.retryAt = move(t.openSince), move(t.retryAt)
 			s.schedule(t)
 		}
 	}
@@ -111,7 +121,7 @@ func (s *core) WakeAfter() time.Duration {
 		at = min(at, millis(next))
 	}
 	const long = int64(time.Hour / time.Millisecond)
-	return time.Duration(min(max(at-millis(s.opts.Now()), 0), long)) * time.Millisecond
+	return time.Duration(min(max(at-millis(s.readAt.Add(s.opts.Now().Sub(s.readAt))), 0), long)) * time.Millisecond
 }
 
 // wakeDue sends a tick to the ids whose alarm is due. A tick lets a machine check its timeouts.

@@ -166,9 +166,6 @@ func (m *machine) stored(now int64) []effect {
 		m.removing, m.meta.state = false, Dead
 		return []effect{removed{}}
 	}
-	if m.meta.state != Ongoing {
-		m.openSince = min(m.pending.start, now)
-	}
 	m.meta, m.pending = *m.pending, nil
 	effects := []effect{m.pendingReply}
 	m.pendingReply = reply{}

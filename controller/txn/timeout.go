@@ -16,15 +16,6 @@ func (m *machine) nextTick() (at, interval int64) {
 	}
 }
 
-// rewind moves the timers back after the clock was set back to `now`.
-func (m *machine) rewind(now int64) {
-	m.openSince = min(m.openSince, now)
-	if m.retryAt != never {
-		pauses := m.pauses // a copy: no attempt has failed
-		m.retryAt = min(m.retryAt, now+pauses.Next().Milliseconds())
-	}
-}
-
 func (m *machine) tick(now int64) []effect {
 	if at, _ := m.nextTick(); now < at {
 		return nil
