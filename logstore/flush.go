@@ -11,10 +11,10 @@ import (
 // Flush writes everything appended so far to disk.
 func (l *Log) Flush() error { return l.flushTo(l.logEnd.Load()) }
 
-// FlushIfDue flushes if flush.ms have passed since the last flush. `now` is the current time in ms.
+// FlushIfDue flushes if flush.ms have passed since the last flush, or if the clock was set back before it. `now` is the current time in ms.
 func (l *Log) FlushIfDue(now int64) error {
-	ms := l.cfg.Load().FlushMs
-	if ms == math.MaxInt64 || l.recoveryPoint.Load() >= l.logEnd.Load() || now-l.lastFlush.Load() < ms {
+	ms, passed := l.cfg.Load().FlushMs, now-l.lastFlush.Load()
+	if ms == math.MaxInt64 || l.recoveryPoint.Load() >= l.logEnd.Load() || 0 <= passed && passed < ms {
 		return nil
 	}
 	return l.Flush()

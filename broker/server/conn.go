@@ -14,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -92,7 +93,7 @@ type conn struct {
 	// gone, when the broker closes the connection, or when the broker stops.
 	stopWaits context.CancelFunc
 
-	lastActive atomic.Int64 // time of the last read, write or handled request, in ms since 1970
+	lastActive atomic.Int64 // time of the last read, write or handled request, as a duration since Server.began
 	busy       atomic.Int32 // requests whose handler or Reply.Wait is running
 	requests   atomic.Int64 // requests that have arrived
 	consumed   atomic.Int64 // bytes of records that a consumer has read
@@ -132,7 +133,7 @@ func (c *conn) work(r *api.Request, do func() api.Reply) api.Reply {
 	defer c.busy.Add(-1)
 	reply := do()
 	now := c.s.opts.Now()
-	c.lastActive.Store(now.UnixMilli())
+	c.lastActive.Store(int64(now.Sub(c.s.began)))
 	if reply.Wait == nil {
 		c.s.counts.Add(r, &reply, now)
 		if reply.Fault != "" {
@@ -148,7 +149,11 @@ func (c *conn) work(r *api.Request, do func() api.Reply) api.Reply {
 }
 
 // touch notes that the connection is in use.
-func (c *conn) touch() { c.lastActive.Store(c.s.opts.Now().UnixMilli()) }
+func (c *conn) touch() { c.lastActive.Store(int64(c.s.opts.Now().Sub(c.s.began))) }
+
+func (c *conn) idleFor() time.Duration {
+	return c.s.opts.Now().Sub(c.s.began) - time.Duration(c.lastActive.Load())
+}
 
 // serve runs the connection until the client disconnects or sends a bad request, or until `stop` or `close` is
 // called. When it returns, all requests are answered or dropped, and the socket is closed. Handlers get the

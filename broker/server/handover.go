@@ -17,7 +17,7 @@ const settleTime = 250 * time.Millisecond
 // HTTP reports an error. The caller must have stopped accepting.
 func (s *Server) Settle() {
 	isNew := func(c *conn) bool {
-		return c.requests.Load() == 0 && !c.answered.Load() && s.opts.Now().Sub(time.UnixMilli(c.lastActive.Load())) < settleTime
+		return c.requests.Load() == 0 && !c.answered.Load() && c.idleFor() < settleTime
 	}
 	for range settleTime / time.Millisecond {
 		<-time.After(time.Millisecond)

@@ -92,7 +92,7 @@ func (s *Server) displaceStranger(c *conn) {
 		return
 	}
 	oldest := s.atDoor.Front().Value.(*conn)
-	if s.opts.Now().Sub(time.UnixMilli(oldest.lastActive.Load())) < strangerTime {
+	if oldest.idleFor() < strangerTime {
 		return
 	}
 	s.leaveDoor(oldest)

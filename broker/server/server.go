@@ -64,7 +64,8 @@ type connectionCount struct {
 
 // Server accepts connections and owns them.
 type Server struct {
-	opts Options
+	began time.Time
+	opts  Options
 	// ctx is the context of the handlers. It ends only after the last connection is closed, so that a stop lets requests finish.
 	ctx       context.Context
 	cancel    context.CancelFunc
@@ -105,6 +106,7 @@ func New(o Options) *Server {
 	repeats := newRepeatLimiter(o.Logger.Handler())
 	s := &Server{
 		opts:    o,
+		began:   o.Now(),
 		logger:  slog.New(repeats),
 		index:   api.NewIndex(o.APIs),
 		memory:  newRequestMemory(o.QueuedMaxBytes),
@@ -345,9 +347,8 @@ func (s *Server) watchIdle() {
 			case <-s.stopped:
 				return
 			}
-			before := s.opts.Now().Add(-s.opts.MaxIdle).UnixMilli()
 			for _, c := range s.all() {
-				if c.busy.Load() == 0 && c.lastActive.Load() < before {
+				if c.busy.Load() == 0 && c.idleFor() > s.opts.MaxIdle {
 					c.logger.Info("connection closed after connections.max.idle.ms")
 					c.close()
 				}

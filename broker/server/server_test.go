@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"blumfeld/integration/memnet"
 	"blumfeld/integration/rawclient"
 	"blumfeld/integration/wait"
+	"blumfeld/internal/lib/clocktest"
 )
 
 // bareServer is a server without a broker. It serves only ApiVersions, with a handler from the test. A test can replace
@@ -260,12 +262,32 @@ func testAdmittedConnectionIsComplete(t *testing.T) {
 	near, far := net.Pipe()
 	defer near.Close()
 	defer far.Close()
+	wait.Pass(time.Second)
 	c := &conn{s: b.Server, nc: near}
 	if _, err := b.admit(c); err != nil {
 		t.Fatal(err)
 	}
 	defer b.remove(c)
 	if c.logger == nil || c.lastActive.Load() == 0 {
-		t.Fatal("an admitted connection has no logger, or looks idle since 1970")
+		t.Fatal("an admitted connection has no logger, or looks idle since the start")
+	}
+}
+
+func TestIdleTimeIgnoresTheWallClock(t *testing.T) {
+	for _, by := range []time.Duration{5 * time.Hour, -5 * time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			var jump atomic.Int64
+			b := startBare(t, func(o *Options) {
+				o.MaxIdle, o.Now = 10*time.Minute, func() time.Time { return clocktest.Jumped(time.Now(), time.Duration(jump.Load())) }
+			}, func(_ context.Context, _ *api.Deps, r *api.Request) api.Reply { return emptyReply(r) })
+			rawclient.Ask[*kmsg.ApiVersionsResponse](b.dial(), versions())
+			synctest.Wait()
+			jump.Store(int64(by))
+			for _, want := range []int{1, 0} {
+				if wait.Pass(7 * time.Minute); len(b.all()) != want {
+					t.Errorf("%d connections after a jump of %v, want %d", len(b.all()), by, want)
+				}
+			}
+		})
 	}
 }

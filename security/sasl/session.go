@@ -146,7 +146,9 @@ func (s *Session) Authenticate(message []byte, now time.Time) (reply []byte, lif
 		s.ends = time.Time{}
 		return reply, 0, nil
 	}
-	return reply, max(s.ends.Sub(now), time.Millisecond), nil
+	lifetime = s.ends.Sub(now)
+	s.ends = now.Add(lifetime) // by the monotonic clock, as the client counts
+	return reply, max(lifetime, time.Millisecond), nil
 }
 
 func (s *Session) fail(code *kerr.Error, cause error) *kerr.Error {

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"blumfeld/internal/lib/clocktest"
 )
 
 func plainAs(user string) kgosasl.Mechanism {
@@ -98,4 +100,21 @@ func TestStepsOutOfOrder(t *testing.T) {
 	want("a handshake in a session without an end", s, s.Handshake(Plain), kerr.IllegalSaslState, false)
 	_, _, got = s.Authenticate(right, epoch())
 	want("a step after the last", s, got, kerr.IllegalSaslState, false)
+}
+
+func TestSessionLastsAsLongAsTheClientWasTold(t *testing.T) {
+	began := time.Unix(1_700_000_000, 0)
+	s := Session{Server: Server{OAuthBearer: {Begin: func() Exchange {
+		return func([]byte, time.Time) ([]byte, *Login, error) {
+			return nil, &Login{Expires: began.Add(time.Hour)}, nil
+		}
+	}}}}
+	s.Handshake(OAuthBearer)
+	_, lifetime, _ := s.Authenticate(nil, clocktest.Jumped(began, 0))
+	if err := s.Check(clocktest.Jumped(began.Add(lifetime-time.Second), 5*time.Hour)); err != nil {
+		t.Errorf("after a jump ahead: %v", err)
+	}
+	if s.Check(clocktest.Jumped(began.Add(lifetime+time.Second), -5*time.Hour)) == nil {
+		t.Error("a jump back makes the session longer")
+	}
 }
