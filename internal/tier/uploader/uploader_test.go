@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"blumfeld/internal/bucket/buckettest"
+	"blumfeld/internal/lib/clocktest"
 	"blumfeld/internal/tier"
 )
 
@@ -195,4 +196,21 @@ func TestLateProofsDeleteNothingThatTheStoreLacks(t *testing.T) {
 	l.wantOffsets(0, 0, 7)
 	l.bucket.Set(key, manifest)
 	l.want(0, 6, 7)
+}
+
+// The pointer has the time of the last upload, which is in the future after a jump back, or for a leader whose clock is behind.
+func TestUploadsKeepTheirPaceWhenTheWallClockJumps(t *testing.T) {
+	l := newLeader(t)
+	l.policy.Within, l.policy.Local = 2*time.Minute, Limits{-1, -1}
+	var jump time.Duration
+	l.o.Now = func() time.Time { return clocktest.Jumped(l.now, jump) }
+	for i, hours := range []time.Duration{0, -5, 5} {
+		jump = hours * time.Hour
+		l.must(l.settle())
+		l.write(1)
+		l.must(l.settle())
+		l.wantOffsets(0, 0, int64(i))
+		l.must(l.settle())
+		l.wantOffsets(0, 0, int64(i+1))
+	}
 }

@@ -33,6 +33,7 @@ type epochWorker struct {
 
 	// Uploader.mu guards these.
 	complete time.Time // all records that were stable at this time are uploaded
+	noted    int64     // the pointer's Complete at the last look
 	within   time.Duration
 	behind   bool
 	pending  int64
@@ -142,9 +143,10 @@ func (w *epochWorker) note(v view) time.Duration {
 	w.within, w.pending = v.policy.Within, bytesOf(v.pending)
 	if w.behind = v.policy.uploads() && !v.policy.holdsBack() && max(v.at.Next(), v.LogStart) < v.LastStable; !w.behind {
 		w.complete = v.now
-	} else if at := time.UnixMilli(v.at.Complete); at.After(w.complete) {
-		w.complete = at
+	} else if age := v.now.Sub(time.UnixMilli(v.at.Complete)); v.at.Complete != w.noted && 0 <= age && age < v.now.Sub(w.complete) {
+		w.complete = v.now.Add(-age) // the pointer's time is from a wall clock, so it counts only once, and only if it is possible
 	}
+	w.noted = v.at.Complete
 	return v.now.Sub(w.complete)
 }
 
