@@ -53,6 +53,26 @@ type question struct {
 type report struct {
 	Partitions []mirror.Progress
 	Polled     *polled
+	Now        time.Time `json:",omitzero"` // by the clock of the other times; older versions lack it
+}
+
+// at returns the report by a clock that showed `now` when it was made. So its times keep their ages, although wall clocks differ or jump.
+func (r report) at(now time.Time) report {
+	move := func(t time.Time) time.Time {
+		if t.IsZero() || r.Now.IsZero() {
+			return t
+		}
+		return now.Add(t.Sub(r.Now))
+	}
+	moved := report{Partitions: slices.Clone(r.Partitions), Now: now}
+	for i, p := range r.Partitions {
+		moved.Partitions[i].Contact, moved.Partitions[i].TroubleSince = move(p.Contact), move(p.TroubleSince)
+	}
+	if p := r.Polled; p != nil {
+		moved.Polled = new(*p)
+		moved.Polled.At, moved.Polled.Heard.Contact = move(p.At), move(p.Heard.Contact)
+	}
+	return moved
 }
 
 func (m *Manager) report(ctx context.Context, q question) (r report, err error) {
@@ -62,7 +82,8 @@ func (m *Manager) report(ctx context.Context, q question) (r report, err error) 
 	if r.Partitions = m.o.Progress(q.Name); q.Polled {
 		r.Polled, r.Partitions = m.lastPoll(q.Name), append(r.Partitions, m.promotedHere(q.Name)...)
 	}
-	return r, nil
+	r.Now = time.Now()
+	return r.at(r.Now), nil // JSON drops the monotonic readings
 }
 
 // promotedHere returns the starts of the promoted partitions that this broker leads.
@@ -91,8 +112,9 @@ func (m *Manager) reports(ctx context.Context, limit time.Duration, q question) 
 
 // gather returns what the leaders of j.Image know. With withPoll it also returns the last poll, or else what that has stored.
 func (m *Manager) gather(ctx context.Context, j *Job, limit time.Duration, withPoll bool) (map[Place]mirror.Progress, *polled) {
-	progress, last := make(map[Place]mirror.Progress), new(polled)
+	progress, last, asked := make(map[Place]mirror.Progress), new(polled), time.Now()
 	for _, r := range m.reports(ctx, limit, question{Name: j.Spec.Name, Polled: withPoll}) {
+		r.result = r.result.at(asked)
 		for _, p := range r.result.Partitions {
 			if t := j.here(p.Topic); t != nil && int(p.Partition) < len(t.Partitions) && t.Partitions[p.Partition].LeaderEpoch == p.LeaderEpoch {
 				progress[Place{p.Topic, p.Partition}] = p

@@ -1,16 +1,19 @@
 package manager
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/config"
 	"blumfeld/internal/kafka/rpc"
+	"blumfeld/internal/lib/clocktest"
 	"blumfeld/internal/mirror"
 	"blumfeld/security/acl"
 )
@@ -130,5 +133,27 @@ func TestStatusHidesNames(t *testing.T) {
 	}
 	if got := string(encode(visible(s, describer{}))); strings.Contains(got, "secret") || !strings.Contains(got, "open") {
 		t.Error(got)
+	}
+}
+
+func TestReportKeepsItsAgesBetweenClocks(t *testing.T) {
+	now := time.Unix(1_700_000_000, 0)
+	heardAt := clocktest.Jumped(now.Add(-time.Second), 3*time.Hour)
+	sent := report{[]mirror.Progress{{Contact: heardAt}}, &polled{At: heardAt, Heard: heard{Contact: heardAt}}, clocktest.Jumped(now, -5*time.Hour)}
+	var got report
+	if err := json.Unmarshal(encode(sent.at(sent.Now)), &got); err != nil {
+		t.Fatal(err)
+	}
+	got = got.at(now)
+	for _, at := range []time.Time{got.Partitions[0].Contact, got.Polled.At, got.Polled.Heard.Contact} {
+		if age := now.Sub(at); age != time.Second {
+			t.Errorf("the age is %v, want 1s", age)
+		}
+	}
+	if since := got.Partitions[0].TroubleSince; !since.IsZero() {
+		t.Errorf("there is trouble since %v", since)
+	}
+	if sent.Now = (time.Time{}); sent.at(now).Polled.At != heardAt {
+		t.Error("the report of an older version has changed")
 	}
 }
