@@ -183,7 +183,7 @@ func (p *process) allowExpiry() {
 		}
 		for _, k := range batches {
 			size -= int64(len(k.bytes))
-			old := total.Ms >= 0 && batch.Batch(k.bytes).MaxTimestamp() < c.recordTime().UnixMilli()-total.Ms
+			old := total.Ms >= 0 && batch.Batch(k.bytes).MaxTimestamp() < p.tierTime().UnixMilli()-total.Ms
 			if k.last >= h.start && !old && (total.Bytes < 0 || size < total.Bytes) {
 				break
 			}

@@ -11,6 +11,7 @@
 //   - The network delivers, delays, doubles and loses messages, and it can be cut in one or both directions.
 //   - The metadata store is one [store.Mem], which stands for a quorum of voters.
 //   - The disk is a [vfs.Mem]. It can be full. In a power failure it loses all data that was not synced.
+//   - The wall clocks differ between nodes, and jump by hours in both directions. The monotonic clocks only differ in speed.
 //   - The loops that send fetches, propose in-sync replicas and offer log ends are written again here, without goroutines.
 //
 // With half of the seeds the topic is compacted. Then producers also write tombstones and transactions, and replicas outside the ISR are

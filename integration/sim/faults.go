@@ -31,6 +31,10 @@ const (
 	Clock     Fault = "clock"    // the clock of the machine jumps, forwards or backwards
 )
 
+// Skew sets wall clocks hours ahead of the producers' or behind it, also those of uploaders and of nodes that are down. It is not drawn
+// among the other kinds, see skewClocks.
+const Skew Fault = "skew"
+
 // The kinds of faults that only tiered runs have.
 const (
 	StoreDown      Fault = "store-down"
@@ -175,7 +179,6 @@ func (c *cluster) cause(kind Fault, n *node) {
 	case RollBack:
 		c.rollBack()
 	case Clock:
-		// The clock is never behind the clocks of the producers: a broker refuses records from its future, as Kafka does.
 		before := n.jumped
 		n.jumped = time.Duration(c.rng.Int64N(int64(10*time.Hour))) - n.clock
 		c.note("broker %d: the clock jumps by %v", n.id, n.jumped-before)

@@ -29,7 +29,8 @@ type node struct {
 	process *process // nil while no broker runs
 	clock   time.Duration
 	rate    float64       // speed of the clock
-	jumped  time.Duration // see wall
+	jumped  time.Duration // of the wall clock, by the fault Clock
+	skew    time.Duration // the same by the fault Skew
 	// lossy is true from the loss of records until the metadata shows that the broker has returned. Until then the metadata can
 	// still name the node as an in-sync replica, although it has no records.
 	lossy bool
@@ -87,18 +88,6 @@ const (
 	dataDir  = "/data"
 )
 
-// now returns the time for timeouts. Go measures them with the monotonic clock, which never jumps.
-func (n *node) now(c *cluster) time.Time {
-	// The simulated time begins in 2023. So every deadline of a handler has passed for the real clock, and the handler does not
-	// wait.
-	return time.Unix(1_700_000_000, 0).Add(n.clock + time.Duration(n.rate*float64(c.now)))
-}
-
-// wall returns the time for files and records.
-func (n *node) wall(c *cluster) time.Time { return n.now(c).Add(n.jumped) }
-
-func (p *process) now() time.Time { return p.node.now(p.c) }
-
 // alive reports whether the process still runs.
 func (p *process) alive() bool { return p.node.process == p }
 
@@ -127,7 +116,7 @@ func (c *cluster) boot(n *node) {
 		logger = slog.New(traceHandler{p})
 	}
 	dir, err := logstore.OpenDir(n.disk, dataDir, logstore.DirOptions{
-		NodeID: n.id, Now: func() time.Time { return n.wall(c) }, Random: c.rng.Int64N, Logger: logger, Manual: true,
+		NodeID: n.id, Now: p.now, Random: c.rng.Int64N, Logger: logger, Manual: true,
 		Offline: func(err error) {
 			c.note("broker %d ends, because its log directory is offline: %v", n.id, err)
 			p.after(0, p.kill)
@@ -313,6 +302,7 @@ func (c *cluster) settings(image *metadata.Image, t *metadata.Topic) replica.Set
 	log := logstore.DefaultConfig()
 	log.SegmentBytes, log.IndexIntervalBytes, log.FileDeleteDelayMs = c.segmentBytes, 300, 1000
 	log.Tiered = enabled(t)
+	log.TimestampAfterMaxMs = 24 * time.Hour.Milliseconds() // or a leader whose clock is behind would refuse all records, as in Kafka
 	if c.compaction != nil {
 		log.Compact, log.MinCleanableRatio, log.DeleteRetentionMs = true, 0.1, c.compaction.deleteRetention.Milliseconds()
 		log.SegmentBytes = 400 + c.segmentBytes/4

@@ -111,6 +111,7 @@ func newCluster(o Options) *cluster {
 	if o.Balance {
 		c.balancing = c.newBalancing()
 	}
+	c.skewClocks(o.Seed)
 	return c
 }
 

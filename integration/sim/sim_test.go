@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"flag"
-	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -76,7 +76,7 @@ func runSeeds(t *testing.T, o Options, fixed uint64) {
 // failure does not need: it repeats the run without one kind after the other. If the run still
 // fails without a kind, all further runs leave out this kind.
 func report(t *testing.T, o Options, err error) {
-	for _, kind := range slices.Compact(o.faults()) {
+	for _, kind := range append(slices.Compact(o.faults()), Skew) {
 		fewer := o
 		fewer.Without = append(slices.Clip(o.Without), kind)
 		if e := Run(fewer); e != nil {
@@ -111,15 +111,45 @@ func TestSameSteps(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if first.String() != second.String() {
-			a, b := strings.Split(first.String(), "\n"), strings.Split(second.String(), "\n")
-			for i := range min(len(a), len(b)) {
-				if a[i] != b[i] {
-					t.Fatalf("seed %d: step %d differs:\n%s\n%s", seed, i, a[i], b[i])
-				}
-			}
-			t.Fatalf("seed %d: one run has %s steps", seed, fmt.Sprint(len(a), " and the other ", len(b)))
+		wantSameSteps(t, seed, first.String(), second.String())
+	}
+}
+
+func wantSameSteps(t *testing.T, seed uint64, first, second string) {
+	t.Helper()
+	a, b := strings.Split(first, "\n"), strings.Split(second, "\n")
+	for i := range min(len(a), len(b)) {
+		if a[i] != b[i] {
+			t.Fatalf("seed %d: step %d differs:\n%s\n%s", seed, i, a[i], b[i])
 		}
+	}
+	if len(a) != len(b) {
+		t.Fatalf("seed %d: one run has %d steps and the other %d", seed, len(a), len(b))
+	}
+}
+
+// Without compaction and a tier, no step may depend on a wall clock.
+func TestSkewChangesNoStep(t *testing.T) {
+	jumps := regexp.MustCompile(`.*: skew of .*\n`)
+	for seed, compared := uint64(1), 0; compared < 4; seed++ {
+		o := Options{Seed: seed, Balance: compared == 0}
+		if newCluster(o).compaction != nil || !skewed(seed) {
+			continue
+		}
+		compared++
+		steps := func(without ...Fault) string {
+			var trace strings.Builder
+			o.Trace, o.Without = &trace, without
+			if err := Run(o); err != nil {
+				t.Fatalf("seed %d: %v", seed, err)
+			}
+			return trace.String()
+		}
+		with := steps()
+		if !jumps.MatchString(with) {
+			t.Fatalf("seed %d: no clock jumps", seed)
+		}
+		wantSameSteps(t, seed, jumps.ReplaceAllString(with, ""), steps(Skew))
 	}
 }
 
@@ -144,6 +174,7 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 		"proofs return while the store refuses lists":    {Seed: 229553355546294, Tiered: true},
 		"both epochs repeat after a roll-back":           {Seed: 1001609, Tiered: true, Only: oldMetadata},
 	} {
+		o.Without = append(o.Without, Skew) // it would lead these seeds past their errors
 		if err := Run(o); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}

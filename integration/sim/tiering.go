@@ -76,9 +76,6 @@ func (t *tiering) catalog() catalog.Cluster { return catalog.Cluster{Bucket: &t.
 
 func enabled(t *metadata.Topic) bool { return t.Configs[tierSwitch] == "true" }
 
-// recordTime is the clock of the producers. The uploaders have it too: those of the nodes jump by hours, so all records would expire at once.
-func (c *cluster) recordTime() time.Time { return time.Unix(1_700_000_000, 0).Add(c.now) }
-
 // readTier gives the partitions of a process their pointers and a reader.
 func (p *process) readTier(o *replica.SetOptions) {
 	o.Newest = func() (*metadata.Image, <-chan struct{}) { return p.images.Image(), nil }
@@ -104,7 +101,7 @@ func (p *process) runTier(logger *slog.Logger) {
 			policy.Enabled = enabled(topic)
 			return policy
 		},
-		Interval: t.interval, ObjectBytes: t.objectBytes, PageEntries: t.pageEntries, Now: c.recordTime, Logger: logger,
+		Interval: t.interval, ObjectBytes: t.objectBytes, PageEntries: t.pageEntries, Now: p.tierTime, Logger: logger,
 	})
 	p.deps.Tier = u
 	if p.node.lossy && len(p.dir.Logs()) > 0 {
