@@ -4,6 +4,8 @@ import (
 	crand "crypto/rand"
 	"fmt"
 	"slices"
+
+	"go.etcd.io/etcd/client/pkg/v3/types"
 )
 
 // answer is a voter's response to the question about its identity.
@@ -17,6 +19,8 @@ type answer struct {
 	HasLeader bool    `json:"has_leader"` // the voter knows a leader of its cluster
 	Worked    bool    `json:"worked"`     // the member has had a leader since its start
 	Committed int64   `json:"committed"`  // index of the last log entry that the voter knows to be committed; 0: an older version does not tell it; -1: the voter is not a member yet
+
+	Voting []types.ID `json:"voting,omitempty"` // the members that have a vote, as far as the voter has applied its log
 }
 
 // action is the next step of a voter whose disk belongs to no cluster.

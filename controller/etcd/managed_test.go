@@ -286,3 +286,21 @@ func TestOnlyVoterWithShortLog(t *testing.T) {
 	}
 	refuses(t, c.nodes[1].opts, "ends at entry")
 }
+
+// The copy has run alone for so long that its log is the longer one.
+func TestCopyFromBeforeGrowthWithLongerLog(t *testing.T) {
+	t.Parallel()
+	c := newManaged(t, 3)
+	c.kill(1)
+	common := c.copyDisk(1)
+	c.begin(1)()
+	putMany(t, c.store(1), 100, nil)
+	longer := c.nodes[1].opts.Dir
+	common()
+	c.begin(1)()
+	c.threeManaged()
+	c.close(1)
+	putOnce(t, c.store(2), "l", []byte("w"))
+	c.nodes[1].opts.Dir = longer
+	refuses(t, c.nodes[1].opts, "more voters")
+}

@@ -171,6 +171,7 @@ func (p *peers) self() answer {
 		a.HasLeader = m.store.server.Leader() != 0
 		a.Worked = m.store.fatal.isOpen()
 		_, a.Committed = m.store.Progress()
+		a.Voting = m.store.voters()
 	}
 	return a
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"blumfeld/controller/store"
@@ -97,8 +98,8 @@ func remember(mark string) error {
 var errOvertaken = errors.New("metadata store: this disk is from before the cluster got more voters; if it has not served since it was copied, " +
 	"`blumfeld reset-metadata --replace` lets it return with its logs; otherwise keep it, and join with its --node-id and another directory")
 
-// checkOvertaken refuses a member that has the only vote in its own files, while other voters of its cluster have a leader and have committed
-// more. Such a member elects itself. So its logs can have forked, and only the user knows whether they did.
+// checkOvertaken refuses a member that has the only vote in its own files, while other voters of its cluster have a leader and later
+// votes. Such a member elects itself. So its logs can have forked, and only the user knows whether they did.
 func (s *Store) checkOvertaken(ctx context.Context) error {
 	p := s.peers
 	mark := filepath.Join(datadir.ToMemberDir(p.dir), "overtaken")
@@ -115,12 +116,28 @@ func (s *Store) checkOvertaken(ctx context.Context) error {
 		return errOvertaken
 	}
 	for id, a := range p.survey(ctx, p.voters()) {
-		end, _ := s.log.entries.LastIndex() // a crash can take the commit index, but no entry that a learner knows as committed
-		if id != p.nodeID && a.Committed > int64(end) && a.HasLeader && p.identity.Load().sameCluster(a) && votesAlone(s.server) {
+		if id != p.nodeID && a.HasLeader && p.identity.Load().sameCluster(a) && s.missesVote(ctx, a) {
 			return errors.Join(errOvertaken, remember(mark))
 		}
 	}
 	return nil
+}
+
+// missesVote reports whether this member votes alone, while another voter knows a vote that this log has never given. A member keeps its
+// vote until its removal, and no id is used twice.
+func (s *Store) missesVote(ctx context.Context, a answer) bool {
+	end, _ := s.log.entries.LastIndex() // a crash can take the commit index, but no entry that a learner knows as committed
+	unknown := func(id types.ID) bool { return id != s.server.MemberID() && !s.server.IsIDRemoved(uint64(id)) }
+	if !slices.ContainsFunc(a.Voting, unknown) { // an older version tells only its commit index
+		return a.Committed > int64(end) && votesAlone(s.server)
+	}
+	select {
+	case <-s.server.ApplyWait(end): // the other one can have applied a promotion first
+		return votesAlone(s.server) && slices.ContainsFunc(a.Voting, unknown)
+	case <-time.After(cmp.Or(s.peers.askWait, askTimeout)):
+	case <-ctx.Done():
+	}
+	return false
 }
 
 // watchSuccessor stops this member if it has lost its majority and has a successor, or if it turns out to be a copy. It returns when
