@@ -38,7 +38,7 @@ func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
 func (n *node) readiness() status.Readiness {
 	r := status.Readiness{Node: settings.NodeID(n.Values), Starting: n.ready.started.Load() == nil, NoVote: n.noVote.Load()}
 	if r.Joined = n.keyring != nil && n.keyring.Joined(); r.Joined {
-		r.KeysSince = n.keyring.Since().Unix()
+		r.KeysSince, r.OldCopies = n.keyring.Since().Unix(), n.keyring.OldCopies()
 	}
 	if !r.Starting {
 		j, joinable := n.cluster.(*cluster.Joinable)

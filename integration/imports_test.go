@@ -29,7 +29,7 @@ var allowed = map[string][]string{
 	"security/oauth":              {"security/certs", "internal/lib/textfile"},
 	"security/quota":              {},
 	"security/login":              {"security/jaas", "security/oauth", "security/sasl"},
-	"broker/cluster":              {"broker/api", "broker/balance", "broker/cluster/member", "broker/cluster/seats", "broker/config", "broker/door", "broker/join", "broker/logdirs", "broker/network", "broker/peer", "broker/replica", "broker/server", "broker/settings", "broker/web", "controller", "controller/liveness", "controller/metadata", "controller/store", "internal/status/degraded", "internal/kafka/wire", "logstore", "security/acl", "security/certs"}, // cluster owns the controller listener, so it uses server
+	"broker/cluster":              {"broker/api", "broker/balance", "broker/cluster/member", "broker/cluster/seats", "broker/config", "broker/door", "broker/join", "broker/logdirs", "broker/network", "broker/peer", "broker/replica", "broker/server", "broker/settings", "broker/web", "controller", "controller/liveness", "controller/metadata", "controller/store", "internal/status", "internal/status/degraded", "internal/kafka/wire", "logstore", "security/acl", "security/certs"}, // cluster owns the controller listener, so it uses server
 	"broker/cluster/seats":        {},
 	"broker/join":                 {"broker/config", "broker/network", "controller", "controller/metadata", "logstore/vfs", "security/certs"},                     // join admits nodes through the controller
 	"broker/cluster/member":       {"broker/inventory", "broker/replica", "controller", "controller/liveness", "controller/metadata", "internal/status/degraded"}, // member has no clock and no connection, so that the simulation can run it

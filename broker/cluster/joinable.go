@@ -93,6 +93,7 @@ func (j *Joinable) OpenStore(ctx context.Context, dirsID func() string) (store.S
 		j.seat.later, err = j.seat.checkRivals(ctx, dirsID(), startDelay)
 	}
 	if err != nil {
+		defer j.reportOldCopy()
 		return nil, errors.Join(err, j.seat.upkeep.SaveRival())
 	}
 	j.attend()
@@ -263,6 +264,7 @@ func (j *Joinable) follow() {
 func (j *Joinable) attend() {
 	j.working.Go(func() { j.seat.upkeep.Run(j.ctx) })
 	j.working.Go(j.askWhileCutOff)
+	j.working.Go(j.watchHistory)
 	j.working.Go(func() {
 		for j.ctx.Err() == nil {
 			changed := j.keyring.Changed()

@@ -25,6 +25,7 @@ const (
 	standingFile  = "node.json"     // exists from the moment at which the node is a member
 	authorityFile = "authority.pem" // with its key; only on voters
 	recoveredFile = "recovered"     // see MarkRecovered
+	historyFile   = "history.json"  // outlasts the keys
 	maxFile       = 4 << 20
 )
 
@@ -130,8 +131,9 @@ type grant struct {
 	Authority   []byte `json:"authority"`
 	Certificate []byte `json:"certificate"`
 	Roster      Roster `json:"roster"`
-	Rival       string `json:"rival,omitempty"` // only stored; in a file of its own it would outlast a new copy over this directory
-	Later       Member `json:"later,omitzero"`  // only stored
+	Rival       string `json:"rival,omitempty"`  // only stored; in a file of its own it would outlast a new copy over this directory
+	Later       Member `json:"later,omitzero"`   // only stored
+	Tenure      string `json:"tenure,omitempty"` // only stored
 }
 
 // standing is a parsed grant. It never changes.
@@ -141,11 +143,15 @@ type standing struct {
 	roster                 Roster
 	found                  map[Key]Member // at other addresses than in the roster; not stored
 	rival                  string         // the address at which another process has had this node's key
-	later                  Member         // has shown that this disk is an old copy; see CheckAdmitted
+	later                  Member         // has shown that this disk is an old copy; see CheckHistory
+	oldCopies              []int32        // see OldCopies; not stored
+	// tenure is drawn anew when other voters or recover-quorum make this node the only voter. Its metadata then counts, whatever
+	// milestones its disk has missed before.
+	tenure string
 }
 
 func (g grant) parse(key *ecdsa.PrivateKey) (s *standing, err error) {
-	s = &standing{id: g.NodeID, roster: g.Roster, rival: g.Rival, later: g.Later}
+	s = &standing{id: g.NodeID, roster: g.Roster, rival: g.Rival, later: g.Later, tenure: g.Tenure}
 	if s.authority, err = x509.ParseCertificate(g.Authority); err != nil {
 		return nil, err
 	}
@@ -178,7 +184,7 @@ func (f Folder) standing(key *ecdsa.PrivateKey) (s *standing, err error) {
 }
 
 func (f Folder) save(s *standing) error {
-	data, err := json.MarshalIndent(grant{s.id, s.authority.Raw, s.certificate.Raw, s.roster, s.rival, s.later}, "", "  ")
+	data, err := json.MarshalIndent(grant{s.id, s.authority.Raw, s.certificate.Raw, s.roster, s.rival, s.later, s.tenure}, "", "  ")
 	if err != nil {
 		return err
 	}
@@ -200,6 +206,9 @@ func (f Folder) NodeID() (id int32, ok bool, err error) {
 // Leave makes a member a single node again. It is for a node that has got new metadata, without members. It gets new keys, so that it and
 // the nodes of the old cluster do not trust each other.
 func (f Folder) Leave() error {
+	if _, err := f.endTenure(); err != nil {
+		return err
+	}
 	for _, name := range []string{recoveredFile, standingFile, authorityFile, keyFile} {
 		if err := f.remove(name); err != nil {
 			return err

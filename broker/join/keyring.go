@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io/fs"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,8 @@ type Keyring struct {
 	key      atomic.Pointer[ecdsa.PrivateKey]
 	signer   atomic.Pointer[certs.Pair] // nil unless this node has the key of the authority
 	standing atomic.Pointer[standing]   // nil unless this node is or was a member
+	history  atomic.Pointer[history]
+	editing  sync.Mutex // orders the writes of `history`; no reader waits for it
 
 	mu      sync.Mutex // orders the changes of `standing`
 	changed chan struct{}
@@ -32,6 +35,7 @@ type Keyring struct {
 // OpenKeyring reads the files of a node.
 func OpenKeyring(f Folder, now func() time.Time) (*Keyring, error) {
 	k := &Keyring{folder: f, now: now, run: rand.Text(), changed: make(chan struct{})}
+	k.history.Store(new(history))
 	if _, err := f.FS.Stat(f.Path()); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return k, nil // what is wrong with the directory itself is reported when the logs open
 	}
@@ -42,6 +46,10 @@ func OpenKeyring(f Folder, now func() time.Time) (*Keyring, error) {
 	s, err := f.standing(key)
 	if err != nil {
 		return nil, err
+	}
+	h, err := f.history()
+	if k.history.Store(h); err != nil && s != nil { // it would lack all its milestones
+		s.tenure = rand.Text()
 	}
 	signer, err := f.signer()
 	if key == nil { // then the next token gets a new authority
@@ -138,17 +146,24 @@ func (k *Keyring) Found(image *metadata.Image, id int32) error {
 func (k *Keyring) Follow(image *metadata.Image) {
 	if k.Joined() && image.Joined() {
 		k.learn(rosterOf(image))
+		k.change(func(next *standing) bool {
+			before := next.oldCopies
+			next.oldCopies = slices.DeleteFunc(slices.Clone(before), image.Active)
+			return len(next.oldCopies) < len(before)
+		})
 	}
 }
 
 func (k *Keyring) learn(r Roster) {
 	k.change(func(next *standing) bool {
-		if r.Revision <= next.roster.Revision {
+		if r.Revision <= next.roster.Revision || next.isOldCopy() {
 			return false
 		}
-		differs := r.differs(next.roster)
+		differs, wasOnly := r.differs(next.roster), next.onlyVoter()
 		next.found = next.stillFound(r)
-		next.roster = r
+		if next.roster = r; next.onlyVoter() && !wasOnly {
+			next.tenure = rand.Text()
+		}
 		return differs
 	})
 }

@@ -44,6 +44,9 @@ type request struct {
 	Format int16 `json:"format,omitempty"`
 	// Roster is what a member announces.
 	Roster *Roster `json:"roster,omitempty"`
+
+	Evidence   *evidence   `json:"evidence,omitempty"`   // with opRoster
+	Milestones []milestone `json:"milestones,omitempty"` // of an only voter that joins again
 }
 
 // Self is what a node says about itself.
@@ -70,6 +73,9 @@ type response struct {
 	Roster *Roster `json:"roster,omitempty"`
 	Signer []byte  `json:"signer,omitempty"`
 	Gift   []byte  `json:"gift,omitempty"` // see Service.Gift
+
+	Evidence   *evidence   `json:"evidence,omitempty"`   // also with a refusal
+	Milestones []milestone `json:"milestones,omitempty"` // for a new member or voter to keep
 
 	// See Service.meet.
 	Found   []Member `json:"found,omitempty"`

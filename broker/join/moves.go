@@ -2,6 +2,7 @@ package join
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -205,9 +206,14 @@ func (f Folder) MarkRecovered() error {
 	if data, err := f.read(standingFile); data == nil {
 		return err
 	}
-	if k, err := OpenKeyring(f, nil); err == nil && k.Joined() && k.standing.Load().refuses() { // the next start reports damage
-		k.setRival("")
-		k.setLater(Member{})
+	if _, err := f.endTenure(); err != nil {
+		return err
+	}
+	if k, err := OpenKeyring(f, nil); err == nil && k.Joined() { // the next start reports damage
+		k.change(func(next *standing) bool {
+			next.rival, next.later, next.tenure = "", Member{}, rand.Text()
+			return true
+		})
 		if err := f.save(k.standing.Load()); err != nil {
 			return err
 		}

@@ -89,6 +89,10 @@ func (n Newcomer) Enter(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	made, err := n.Folder.endTenure()
+	if err != nil {
+		return err
+	}
 	begun, mayBegin := time.Now(), n.MayBegin
 	var refused time.Time // since when all handshakes have failed; a single one proves nothing, however long it has taken
 	return persist(ctx, n.Patience, n.Logger, "this node cannot join yet, will retry", func() error {
@@ -103,7 +107,7 @@ func (n Newcomer) Enter(ctx context.Context) error {
 			return final{fmt.Errorf("%w; the token must come from a node of the cluster at this address", err)}
 		case err == nil:
 			mayBegin = false
-			return n.join(ctx, settings, key, h, address)
+			return n.join(ctx, settings, key, h, address, made)
 		case !mayBegin || isFinal(err) || errors.Is(err, errSilent) || ctx.Err() != nil:
 			return err
 		case time.Since(begun) < beginAfter:
@@ -168,7 +172,7 @@ func (n Newcomer) check(h *hello, address string) error {
 }
 
 // join gives the secret to the first node that has the key of the authority.
-func (n Newcomer) join(ctx context.Context, settings *tls.Config, key *ecdsa.PrivateKey, h *hello, asked string) error {
+func (n Newcomer) join(ctx context.Context, settings *tls.Config, key *ecdsa.PrivateKey, h *hello, asked string, made []milestone) error {
 	if h.ClusterID == "" && n.ClusterID != "" {
 		return fmt.Errorf("%s: %w", asked, errStarting)
 	}
@@ -194,6 +198,7 @@ func (n Newcomer) join(ctx context.Context, settings *tls.Config, key *ecdsa.Pri
 		}
 		out, _, err := exchange(ctx, n.Network, address, settings, request{
 			Op: opJoin, Secret: n.Token.secret, Self: n.Self, Dialed: hostOf(address), Replaced: n.Replaced, Format: metadata.NewestFormat,
+			Milestones: made,
 		})
 		if err == nil {
 			return n.accept(out, key, h)
@@ -225,6 +230,10 @@ func (n Newcomer) accept(out response, key *ecdsa.PrivateKey, h *hello) error {
 	}
 	if err == nil {
 		err = n.Folder.remove(authorityFile) // of a cluster that this node was about to begin
+	}
+	if err == nil { // the user has chosen this cluster, so nothing that the node has seen before may stop it
+		own, _ := n.Folder.history()
+		err = n.Folder.saveHistory(history{Made: own.Made, Kept: merge(nil, out.Milestones)})
 	}
 	if err == nil {
 		err = n.Folder.save(s)

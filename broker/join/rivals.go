@@ -3,14 +3,12 @@ package join
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
 
 	"blumfeld/broker/network"
-	"blumfeld/controller/metadata"
 )
 
 // The only voter is its own majority, and so is each copy of its disk. So it asks the other members whom they follow, and its disk
@@ -19,8 +17,8 @@ import (
 // ErrRebuilt means that a member's address has this cluster with newer keys. Nothing can verify that claim.
 var ErrRebuilt = errors.New("the cluster of this node has been rebuilt")
 
-// CheckRivals returns an error if another member follows a second process with this node's key, or else ErrRebuilt. It also takes
-// newer rosters, because this disk can be from before the cluster got more voters. `later` is for CheckAdmitted.
+// CheckRivals returns an error if this disk is an old copy, if another member follows a second process with its key, or else ErrRebuilt.
+// It also takes newer rosters, because this disk can be from before the cluster got more voters. `later` is for CheckAdmitted.
 func (u Upkeep) CheckRivals(ctx context.Context, clusterID string) (later []Member, _ error) {
 	k := u.Keyring
 	me, _ := k.Me()
@@ -33,9 +31,9 @@ func (u Upkeep) CheckRivals(ctx context.Context, clusterID string) (later []Memb
 			continue
 		}
 		asking.Go(func() {
-			out, _, err := exchange(ctx, u.Network, m.Address(), k.ClientTLS(members), request{Op: opRoster})
+			out, other, err := u.askRoster(ctx, m.Address(), Self{})
 			if errors.Is(err, ErrNoMember) {
-				later[i] = u.laterMember(ctx, m.Address())
+				later[i] = k.laterMember(out.Roster, other)
 			} else if errors.Is(err, errNoNode) {
 				stranger := Newcomer{ClusterID: clusterID, Network: u.Network, Now: k.now}
 				for _, g := range stranger.scout(ctx, []string{m.Address()}, func(greeting) bool { return true }) {
@@ -56,6 +54,9 @@ func (u Upkeep) CheckRivals(ctx context.Context, clusterID string) (later []Memb
 		})
 	}
 	asking.Wait()
+	if err := k.CheckHistory(); err != nil {
+		return nil, err
+	}
 	if address := cmp.Or(twins...); address != "" {
 		return nil, u.yield(address)
 	}
@@ -65,56 +66,13 @@ func (u Upkeep) CheckRivals(ctx context.Context, clusterID string) (later []Memb
 	return slices.DeleteFunc(later, func(m Member) bool { return m == Member{} }), nil
 }
 
-// laterMember returns the node at an address if it has a certificate of this cluster, and a newer roster that lists it. Otherwise the
-// result is zero. A removed node could claim the same, so that roster is never taken.
-func (u Upkeep) laterMember(ctx context.Context, address string) (m Member) {
-	k := u.Keyring
-	settings := k.ClientTLS(members)
-	settings.VerifyConnection = func(state tls.ConnectionState) error {
-		return state.PeerCertificates[0].CheckSignatureFrom(k.authority())
-	}
-	out, other, err := exchange(ctx, u.Network, address, settings, request{Op: opRoster})
-	if err == nil && out.Roster != nil && out.Roster.Revision > k.Roster().Revision {
-		m, _ = out.Roster.byKey(keyOf(other.PublicKey))
-	}
-	return m
-}
-
-// CheckAdmitted refuses metadata that is older than the admission of a running member. That member would be locked out, and go on leading
-// its partitions. The roster on the disk cannot decide this, because a crash can leave it behind the metadata.
-// The disk remembers that member like a rival.
-func (k *Keyring) CheckAdmitted(image *metadata.Image, later []Member) error {
-	if m := k.standing.Load().later; m != (Member{}) && k.OnlyVoter() {
-		later = append(slices.Clip(later), m)
-	}
-	for _, m := range later {
-		if !rosterOf(image).has(m.Key) {
-			k.setLater(m)
-			return fmt.Errorf("this disk is from before node %d at %s became a member: bring back the newest disk; "+
-				"if it is lost, stop all nodes, and run `blumfeld restore FILE` or `blumfeld recover` on node %[1]d; "+
-				"if that node is gone for good too, run `blumfeld recover-quorum %[3]d` on this one. "+
-				"But if the cluster works with other voters, keep this disk, and join with this id and another directory",
-				m.NodeID, printable(m.Address()), k.standing.Load().id)
-		}
-	}
-	k.setLater(Member{})
-	return nil
-}
-
-func (k *Keyring) setLater(m Member) {
-	if k.standing.Load().later != m {
-		k.change(func(next *standing) bool { next.later = m; return true })
-	}
-}
-
 // refuses reports whether the disk remembers a reason not to start.
-func (s *standing) refuses() bool { return s.rival != "" || s.later != Member{} }
+func (s *standing) refuses() bool { return s.rival != "" || s.isOldCopy() }
 
 // OnlyVoter reports whether the roster has no other voter than this node.
-func (k *Keyring) OnlyVoter() bool {
-	s := k.standing.Load()
-	return slices.Equal(s.roster.Voters, []int32{s.id})
-}
+func (k *Keyring) OnlyVoter() bool { return k.standing.Load().onlyVoter() }
+
+func (s *standing) onlyVoter() bool { return slices.Equal(s.roster.Voters, []int32{s.id}) }
 
 func (k *Keyring) setRival(address string) {
 	k.change(func(next *standing) bool { next.rival = address; return true })
@@ -122,7 +80,7 @@ func (k *Keyring) setRival(address string) {
 
 // SaveRival is for a start that ends before Run.
 func (u Upkeep) SaveRival() error {
-	if s := u.Keyring.standing.Load(); s.rival != "" {
+	if s := u.Keyring.standing.Load(); s.refuses() {
 		return u.Keyring.folder.save(s)
 	}
 	return nil

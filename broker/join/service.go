@@ -53,7 +53,7 @@ func (s *Service) Serve(ctx context.Context, nc net.Conn, state tls.ConnectionSt
 	}
 	out, err := s.answer(ctx, in, state.PeerCertificates[0], hostOf(nc.RemoteAddr().String()))
 	if err != nil {
-		out = response{Refusal: err.Error(), Retry: !isFinal(err)}
+		out = response{Refusal: err.Error(), Retry: !isFinal(err), Evidence: out.Evidence}
 		if in.Op == opJoin && !out.Retry {
 			s.Logger.Warn("a node may not join", "peer", nc.RemoteAddr(), "err", err)
 		}
@@ -75,6 +75,12 @@ func (s *Service) answer(ctx context.Context, in request, client *x509.Certifica
 		return s.join(ctx, in, client, from)
 	}
 	st := k.standing.Load()
+	if caller := keyOf(client.PublicKey); st != nil && in.Op == opRoster {
+		err := k.weigh(in.Evidence, caller)
+		if out.Evidence = new(k.evidenceFor(caller)); err != nil {
+			return out, err
+		}
+	}
 	if st == nil || client.CheckSignatureFrom(st.authority) != nil {
 		return out, final{errors.New("the certificate is not that of a node of this cluster")}
 	}
@@ -104,7 +110,7 @@ func (s *Service) answer(ctx context.Context, in request, client *x509.Certifica
 		in.Self.NodeID = member.NodeID
 		out.Grant, err = s.admit(ctx, in, client, from, false)
 	case in.Op == opSigner && slices.Contains(st.roster.Voters, member.NodeID):
-		out.Signer = encodeSigner(signer)
+		out.Signer, out.Milestones = encodeSigner(signer), s.milestones(k.pass(opSigner, member.Key, st.roster.VotersRevision))
 	case in.Op == opSigner:
 		err = errors.New("only voters get the key of the authority")
 	default:
@@ -139,8 +145,26 @@ func (s *Service) join(ctx context.Context, in request, client *x509.Certificate
 			return out, err
 		}
 	}
-	out.Grant, err = s.admit(ctx, in, client, from, true)
-	return out, err
+	if out.Grant, err = s.admit(ctx, in, client, from, true); err != nil {
+		return out, err
+	}
+	k := s.Keyring
+	if k.OnlyVoter() {
+		err = k.pass(opJoin, keyOf(client.PublicKey))
+	}
+	if err == nil && len(in.Milestones) > 0 {
+		err = k.editHistory(func(h *history) { h.Kept = merge(h.Kept, in.Milestones) })
+	}
+	out.Milestones = s.milestones(err)
+	return out, nil
+}
+
+// milestones returns all that this node has saved. A full disk must not keep out the node that brings more room.
+func (s *Service) milestones(unsaved error) []milestone {
+	if unsaved != nil {
+		s.Logger.Warn("cannot save the history of the cluster, so an old copy of a disk may go unnoticed", "err", unsaved)
+	}
+	return s.Keyring.history.Load().all()
 }
 
 // checkSecret also proves that a majority works. A voter that joins again sets its metadata aside, and its admission may need no write.

@@ -117,7 +117,7 @@ func (u Upkeep) Refresh(ctx context.Context) { u.seek(ctx) }
 
 // seek also tells the members where this node is, and looks for them where they have been found. It returns their answers.
 func (u Upkeep) seek(ctx context.Context) map[Key]response {
-	answers, hints := u.askMembers(ctx, request{Op: opRoster, Self: u.Self}), make(map[Member]bool)
+	answers, hints := u.askMembers(ctx, u.Self, nil), make(map[Member]bool)
 	var finding sync.WaitGroup
 	for _, out := range answers {
 		for _, hint := range out.Found[:min(len(out.Found), len(u.Keyring.Roster().Members))] {
@@ -133,17 +133,21 @@ func (u Upkeep) seek(ctx context.Context) map[Key]response {
 
 // Call tells a member that is away where this node is. All addresses that it knows can have changed.
 func (u Upkeep) Call(ctx context.Context, m Member) {
-	exchange(ctx, u.Network, m.Address(), u.Keyring.ClientTLS(members), request{Op: opRoster, Self: u.Self})
+	u.askRoster(ctx, m.Address(), u.Self)
 }
 
 // Announce gives this node's roster to all members. It must fit into a request, like that of a cluster with one voter.
+// An old copy only says that it is one.
 func (u Upkeep) Announce(ctx context.Context) {
-	u.askMembers(ctx, request{Op: opRoster, Roster: new(u.Keyring.Roster())})
+	u.askMembers(ctx, Self{}, new(u.Keyring.Roster()))
 }
 
-func (u Upkeep) askMembers(ctx context.Context, in request) map[Key]response {
+func (u Upkeep) askMembers(ctx context.Context, self Self, announced *Roster) map[Key]response {
 	k := u.Keyring
 	addresses := slices.Clone(u.Addresses)
+	if s := k.standing.Load(); s.isOldCopy() {
+		addresses = append(addresses, s.later.Address())
+	}
 	for _, m := range k.Roster().Members {
 		if m.NodeID != k.standing.Load().id {
 			addresses = append(addresses, m.Address(), k.standing.Load().locate(m).Address())
@@ -156,14 +160,17 @@ func (u Upkeep) askMembers(ctx context.Context, in request) map[Key]response {
 	answers := make(map[Key]response)
 	for _, address := range slices.Compact(slices.Sorted(slices.Values(addresses))) {
 		asking.Go(func() {
-			out, other, err := exchange(ctx, u.Network, address, k.ClientTLS(members), in)
+			out, other, err := u.askRoster(ctx, address, self)
+			if err == nil && announced != nil { // only after the comparison, because an old copy can have the higher revision
+				exchange(ctx, u.Network, address, k.ClientTLS(members), request{Op: opRoster, Roster: announced})
+			}
 			if err == nil && out.Roster != nil && len(out.Roster.VotingMembers()) > 0 {
 				k.hear(ctx, u.Network, *out.Roster)
 			}
-			if err == nil && !k.key.Load().PublicKey.Equal(other.PublicKey) {
+			if err == nil && other != keyOf(k.key.Load().Public()) {
 				mu.Lock()
 				defer mu.Unlock()
-				answers[keyOf(other.PublicKey)] = out
+				answers[other] = out
 			}
 		})
 	}
@@ -192,6 +199,9 @@ func (u Upkeep) FetchSigner(ctx context.Context) error {
 	if err != nil || !signer.Certificate.Equal(k.authority()) {
 		return errors.New("a voter has sent the key of another authority")
 	}
+	if err := k.editHistory(func(h *history) { h.Voting = merge(nil, out.Milestones) }); err != nil {
+		return err
+	}
 	if err := k.folder.write(authorityFile, encodeSigner(signer)); err != nil {
 		return err
 	}
@@ -205,5 +215,5 @@ func (u Upkeep) ForgetSigner() error {
 	if k.signer.Swap(nil) == nil {
 		return nil
 	}
-	return k.folder.remove(authorityFile)
+	return errors.Join(k.folder.remove(authorityFile), k.editHistory(func(h *history) { h.Voting = nil }))
 }

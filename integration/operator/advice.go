@@ -2,6 +2,7 @@ package operator
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,7 +18,7 @@ type adviser struct {
 	since  time.Time // of the last remedy that was new
 	began  time.Time // of the check, or of the last start or repair that was new
 	tried  map[string]time.Time
-	voters int // in the last status
+	voters []struct{ ID int } // in the last status
 }
 
 // due reports whether to try a remedy now, and notes the try.
@@ -64,7 +65,7 @@ func (a *adviser) follow(s status) {
 			}
 		}
 	}
-	a.voters = len(s.Controllers)
+	a.voters = s.Controllers
 	a.revive(stopped...)
 	if best == nil || time.Since(a.began) < thinkTime {
 		return
@@ -134,10 +135,14 @@ func (a *adviser) revive(nodes ...*node) {
 			words, _, _ = strings.Cut(words, forgottenJoin)
 			words, _, outgrown := strings.Cut(words, "if the cluster works with other voters")
 			ranAlone := strings.Contains(words, "another directory") && (n.reinstalled || n.copyRan && strings.Contains(words, "more voters"))
-			if ranAlone || outgrown && a.voters > 1 {
+			outgrown = outgrown && len(except(a.voters, struct{ ID int }{n.id})) > 0
+			if ranAlone || outgrown && n.copyRan {
 				a.Advice = append(a.Advice, "last words: another directory")
 				a.must(a.empty(n))
 				words = "--join"
+			} else if outgrown {
+				a.must(os.RemoveAll(n.path("cluster")))
+				n.stale, words = true, "--join"
 			}
 			if strings.Contains(words, fmt.Sprintf("`blumfeld cluster controllers remove %d`", n.id)) {
 				a.Advice = append(a.Advice, "last words: controllers")

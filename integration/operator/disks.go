@@ -89,7 +89,15 @@ func (w *world) putBack(n *node) error {
 		n.reinstalled = n.forced
 	}
 	err = errors.Join(err, w.start(n))
-	n.copyRan = n.running()
+	n.copyRan = n.running() || n.process != nil && n.process.Stdout() != ""
+	// A copy that knows no address of a running member serves until one calls it. Only then does law (b) hold.
+	known, _ := os.ReadFile(n.path("cluster/node.json"))
+	others := filter(except(w.members(), n), (*node).running)
+	knows := func(m *node) bool { return bytes.Contains(known, fmt.Appendf(nil, "%q", w.site.Addresses()[m.host])) }
+	if len(known) > 0 && len(others) > 0 && !slices.ContainsFunc(others, knows) {
+		for began := time.Now(); n.running() && time.Since(began) < recipeTime && pause(w.ctx, 50*time.Millisecond); {
+		}
+	}
 	return err
 }
 

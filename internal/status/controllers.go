@@ -8,6 +8,23 @@ import (
 	"blumfeld/admin"
 )
 
+// OldCopyRemedy is for the nodes in Readiness.OldCopies.
+const OldCopyRemedy = "Bring back its newest disk, or else follow the last line of its log. Keep the copy: it can have taken writes that the cluster lacks."
+
+// oldCopies names the nodes that the cluster misses, and that no start brings back.
+func (j *judge) oldCopies() {
+	var ids []int32
+	for _, r := range j.Reports {
+		ids = append(ids, r.OldCopies...)
+	}
+	for _, r := range j.Unready {
+		ids = append(ids, r.OldCopies...)
+	}
+	slices.Sort(ids)
+	ids = only(slices.Compact(ids), func(id int32) bool { return !j.runs(id) && (j.Stale() || j.is(id, registered)) })
+	j.Problems.Add("old_copy", "stopped, because its disk is an old copy", named("node ", ids), OldCopyRemedy, each(ids, Repair)...)
+}
+
 // majority judges whether there is an active controller, and whether all brokers know it.
 func (j *judge) majority() {
 	knows := func(want bool) []int32 {

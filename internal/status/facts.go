@@ -28,7 +28,8 @@ type Readiness struct {
 	NoVote   bool    `json:"no_vote,omitempty"`     // it is listed as a voter, but only a leader can give it its vote
 	OnlyVote bool    `json:"only_vote,omitempty"`   // the other listed voters have no vote yet, so it is a majority
 
-	KeysSince int64 `json:"keys_since,omitempty"` // Unix time from which the keys of its joined cluster are valid; a restore makes new ones
+	KeysSince int64   `json:"keys_since,omitempty"` // Unix time from which the keys of its joined cluster are valid; a restore makes new ones
+	OldCopies []int32 `json:"old_copies,omitempty"` // the nodes that have told it that they stop, because their disks are old copies
 }
 
 // EmptyController reports whether the node waits for the metadata, and its properties list it as a controller.

@@ -65,6 +65,7 @@ type judge struct {
 // Judge returns the verdict on a cluster.
 func Judge(f Facts, now time.Time) Verdict {
 	j := &judge{f, Verdict{Findings{}, Findings{}}}
+	j.oldCopies()
 	j.majority()
 	j.brokers()
 	j.controllers()

@@ -11,6 +11,7 @@ import (
 
 	"blumfeld/broker/join"
 	"blumfeld/controller/store"
+	"blumfeld/integration/cluster"
 	"blumfeld/integration/wait"
 	"blumfeld/internal/lib/atomicfile"
 	"blumfeld/logstore/vfs"
@@ -169,5 +170,51 @@ func TestForgottenMemberJoinsAgain(t *testing.T) {
 		c.run(1)
 		wait.Until(t, "the logs have decided", func() bool { _, ok := c.image().Topic(topic); return ok && !c.image().Undecided() })
 		c.check()
+	})
+}
+
+// The copy already serves, and has the higher revision, when the member that it has never heard of returns.
+func TestOldCopyStopsAtFirstContact(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := joinedNodes(t, 2, noBalance)
+		c.Stop(0)
+		putBack := c.copyVoter(1000)
+		c.run(0)
+		c.Kill(1)
+		c.node[1].disk = vfs.NewMem(nil)
+		c.run(1)
+		c.Stop(1)
+		c.Stop(0)
+		putBack()
+		c.run(0)
+		c.node[1].join.Token = nil
+		c.quorum.update(func() { c.quorum.cut[cluster.Link{From: 1, To: 0}] = true }) // unlike a voter, this store checks no key
+		c.launch(1)
+		wait.Until(t, "the copy has ended", c.node[0].hasEnded)
+		wait.Until(t, "the member says why", func() bool { return strings.Contains(c.node[1].log.String(), "its disk is an old copy") })
+		c.Kill(1)
+		c.wantRefusal(0, "from before node 2")
+	})
+}
+
+func TestStatusNamesOldCopy(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := joinedNodes(t, 2, noBalance)
+		old := c.node[0].disk.Clone()
+		c.run(2)
+		c.awaitVoters(1, 2, 3)
+		c.Stop(0)
+		c.node[0].disk = old
+		c.wantRefusal(0, "this disk is from before node")
+		c.awaitAdvice("its disk is an old copy: node 1")
+
+		c.Check(old.RemoveAll(dataDir + "/cluster"))
+		c.invite(0, 1, c.token(1))
+		c.run(0)
+		c.awaitActive(1, 2, 3)
+		c.Stop(0)
+		if c.awaitAdvice("down: broker 1"); c.problems().Has("old_copy") {
+			t.Error("the finding outlasts its remedy")
+		}
 	})
 }
