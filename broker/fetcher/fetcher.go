@@ -46,8 +46,8 @@ type fetcher struct {
 	leader   Leader
 	session  *Session
 	cancel   context.CancelFunc
-	asked    atomic.Int64 // when the first request after the last answer began, in ms since 1970; 0: there is none
-	saving   atomic.Bool  // a goroutine saves log starts
+	asked    atomic.Pointer[time.Time] // when the first request after the last answer began; nil: there is none
+	saving   atomic.Bool               // a goroutine saves log starts
 	saver    sync.WaitGroup
 
 	mu        sync.Mutex
@@ -186,12 +186,12 @@ func (f *fetcher) saveStarts(ctx context.Context) {
 func (f *fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, f.Timeout)
 	defer cancel()
-	f.asked.CompareAndSwap(0, time.Now().UnixMilli())
+	f.asked.CompareAndSwap(nil, new(time.Now()))
 	answer, err := f.leader.Do(ctx, req, lowestFetch)
 	if err != nil {
 		return err
 	}
-	f.asked.Store(0)
+	f.asked.Store(nil)
 	defer answer.Release()
 	failures, err := f.session.Receive(time.Now(), answer.Body.(*kmsg.FetchResponse))
 	if len(failures) > 0 { // one line for all partitions: a leader that still opens its logs can refuse thousands of partitions

@@ -125,9 +125,9 @@ func (m *Manager) update(l lane, changes Changes) {
 func (m *Manager) unanswered() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	overdue := time.Now().Add(-m.opts.Limits.MaxWait - time.Second).UnixMilli()
+	overdue := time.Now().Add(-m.opts.Limits.MaxWait - time.Second)
 	for _, f := range m.fetchers {
-		if at := f.asked.Load(); at != 0 && at < overdue {
+		if at := f.asked.Load(); at != nil && at.Before(overdue) {
 			return true
 		}
 	}
