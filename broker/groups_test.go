@@ -67,7 +67,7 @@ func testMigrateGroups(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, kv := range kvs {
-			if strings.HasPrefix(kv.Key, "groups/g/") || kv.Key == "meta/format" && string(kv.Value) != "5" {
+			if strings.HasPrefix(kv.Key, "groups/g/") || kv.Key == "meta/format" && string(kv.Value) != "6" {
 				t.Errorf("the store still has the key %s with the value %q of the older version", kv.Key, kv.Value)
 			}
 		}

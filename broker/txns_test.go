@@ -40,7 +40,7 @@ func TestOldTransactionalIDs(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, kv := range kvs {
-			if strings.HasPrefix(kv.Key, "txns/t/") || kv.Key == "meta/format" && string(kv.Value) != "5" {
+			if strings.HasPrefix(kv.Key, "txns/t/") || kv.Key == "meta/format" && string(kv.Value) != "6" {
 				t.Errorf("the store still has the key %s with the value %q of the older version", kv.Key, kv.Value)
 			}
 		}

@@ -61,8 +61,8 @@ func (c *sessionClient) answered(reply Reply) (all []kmsg.FetchResponseTopicPart
 // due returns how many partitions the next request reads. The request gets no response.
 func (c *sessionClient) due() int {
 	req := c.request()
-	o := &fetchOp{d: c.f.Deps, r: c.f.request(req), follower: c.f.Sessions.sessions[req.SessionID].terms.follower}
-	o.r.Access = c.f.Sessions.sessions[req.SessionID].terms.access
+	o := &fetchOp{d: c.f.Deps, r: c.f.request(req), follower: c.f.Sessions.sessions[req.SessionID].scope.follower}
+	o.r.Access = c.f.Sessions.sessions[req.SessionID].scope.access
 	if err := c.f.Sessions.begin(o, req); err != nil {
 		c.f.Fatal(err)
 	}
