@@ -1,5 +1,5 @@
-// Package replication owns what a follower asks its leader, what the leader answers, and how the follower then changes its log. It has no
-// clock, lock, file or network, and sees a log only as a [Log]. So a search can visit every order of its steps.
+// Package replication owns what a follower asks its leader, what the leader answers, and how the follower then changes its log. It must not know
+// clocks, locks, files or the network, and sees a log only as a [Log]. So a search can visit every order of its steps.
 //
 // A follower sends the term of its last record; see package lineage. If the leader has this term up to there, the fetch confirms all earlier
 // records. Otherwise the leader sends its lineage, and the follower cuts its log where they part. Where a recovered term leaves that open, it

@@ -1,6 +1,10 @@
 package replication
 
 import (
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"blumfeld/internal/lineage"
 	"blumfeld/internal/tier"
 	"blumfeld/protocol/batch"
@@ -26,7 +30,13 @@ func Continues(log Log, t tier.Pointer) (bool, error) {
 		return continues, nil
 	}
 	last, err := log.Batches(t.End-1, 0)
-	return len(last) > 0 && batch.Batch(last).CRC() == t.LastCRC, err
+	if err != nil || len(last) > 0 {
+		return err == nil && batch.Batch(last).CRC() == t.LastCRC, err
+	}
+	if end, err := log.EndOfBatches(log.Offsets().LogEnd); err != nil || end < t.End {
+		return false, err
+	}
+	return false, fmt.Errorf("the batch before offset %d cannot be compared with the tier: %w", t.End, kerr.CorruptMessage) // damage proves no fork
 }
 
 func continuesTier(log Log, t tier.Pointer) (continues, proven bool) {
@@ -46,6 +56,11 @@ func Yield(log Log, t tier.Pointer) error {
 	agreed, next := compareWithTier(log, t)
 	if next == lineage.NoTerms && t.Adopted {
 		agreed = t.Fork
+	} else if at := log.Offsets(); next == lineage.NoTerms { // the metadata has not gone back, so an epoch names one history
+		agreed = at.HighWatermark
+		if epoch, _ := log.EpochAt(at.LogEnd - 1); epoch == t.LastEpoch {
+			agreed = at.LogEnd
+		}
 	}
 	if err := log.KeepAsStray(agreed); err != nil {
 		return err
