@@ -362,6 +362,7 @@ func (l *Log) roll(base, now int64) (*segment, error) {
 	if err != nil {
 		return nil, err
 	}
+	l.copyLineage(base)
 	if _, end := old.extent(); base > end {
 		l.gapEnd.Store(base)
 	}

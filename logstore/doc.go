@@ -35,7 +35,7 @@
 //	  <base>.index                           (last offset of a batch - base) int32, position of the batch int32
 //	  <base>.timeindex                       largest timestamp so far int64, (last offset of its batch - base) int32
 //	  <base>.txnindex                        aborted transactions whose markers are in the .log; see index/txns.go
-//	  <base>.<topic id>-<history>.owner      empty; says which log has begun the segment. Kafka has no such file; see owner.go
+//	  <base>.<topic id>-<history>.owner      says which log has begun the segment. Kafka has no such file; see owner.go and lineage_copy.go
 //	  <offset>.snapshot                      producer state before that offset; see producer/snapshot.go
 //	  leader-epoch-checkpoint                for each leader epoch: its first offset
 //	  purge-checkpoint                       after compaction has removed a tombstone or a marker; see purge.go

@@ -269,6 +269,7 @@ func (l *Log) ReplaceCurrent(other *Log) error {
 		s.mu.Unlock()
 	}
 	l.epochs.CopyFrom(&other.epochs)
+	l.continueTerm(other)
 	l.unproven.Store(min(l.unproven.Load(), other.unproven.Load()))
 	other.mu.Lock()
 	l.producers.MoveFrom(&other.producers)

@@ -63,10 +63,22 @@ func (l *Log) WriteWithLineage(run []byte, of lineage.Lineage) (flushDue bool, e
 
 // WriteMirrored is WriteAsFollower for batches of another cluster.
 func (l *Log) WriteMirrored(run []byte) (flushDue bool, err error) {
-	if !l.hasTerms() {
-		return l.writeAsFollower(run, "")
+	return l.writeAsFollower(run, l.withMirrored(run))
+}
+
+// PrepareMirrored waits for the sync that WriteMirrored may need. A caller does this before it takes its own locks.
+func (l *Log) PrepareMirrored(run []byte) error {
+	if t := l.terms.Load(); l.needsSync(t, l.withMirrored(run)) {
+		return l.closeLineage(t)
 	}
-	return l.writeAsFollower(run, l.extendedBy(run, func(epoch int32) lineage.Term { return lineage.Term{ID: lineage.Mirrored(epoch)} }))
+	return nil
+}
+
+func (l *Log) withMirrored(run []byte) lineage.Lineage {
+	if !l.hasTerms() {
+		return ""
+	}
+	return l.extendedBy(run, func(epoch int32) lineage.Term { return lineage.Term{ID: lineage.Mirrored(epoch)} })
 }
 
 // withUnknown returns the lineage after batches whose terms nobody knows.
@@ -129,6 +141,13 @@ func (l *Log) beginTerm(leaderEpoch int32) error {
 		l.storeTerms(terms{Saved: lineage.Saved{Lineage: next, Open: true}, leading: true})
 	}
 	return nil
+}
+
+// continueTerm lets a log that replaces an equal one go on in its term. A new one would repeat the epoch, and cost each replica a sync.
+func (l *Log) continueTerm(of *Log) {
+	if t := of.terms.Load().get(); t.leading && t.Lineage == l.terms.Load().get().Lineage {
+		l.storeTerms(t)
+	}
 }
 
 // endTerm is called before a truncation, so that no term writes an offset twice.
@@ -234,17 +253,19 @@ func (l *Log) recoverLineage(f *folder) error {
 			l.restoreTerms(lineage.Saved{})
 			return nil
 		}
-		saved, trusted = lineage.Saved{}, 0
+		saved = lineage.Saved{}
+		saved.Lineage, trusted = l.copiedLineage(f)
 	}
 	runs, err := l.runsAbove(trusted)
 	if err != nil {
 		return err
 	}
 	recovered, mustSave := saved.Recover(trusted, end, runs, l.dir.newTermID)
-	if l.restoreTerms(recovered); mustSave {
-		return l.dir.save(l)
+	l.restoreTerms(recovered)
+	if err := l.renewCopies(f); err != nil || !mustSave {
+		return err
 	}
-	return nil
+	return l.dir.save(l)
 }
 
 // runsAbove returns the leader epochs that have batches from an offset on.

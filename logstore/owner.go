@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Batches do not name their topic, and the manifest lists a segment only after its flush. So each new segment gets an empty file whose name
+// Batches do not name their topic, and the manifest lists a segment only after its flush. So each new segment gets a file whose name
 // has the topic id and the history of its log. A copy of another log over this folder cannot replace that name.
 //
 // A segment without this file is no foreigner: Kafka and older versions write none, and a crash can lose it. Segment 0 needs none, because

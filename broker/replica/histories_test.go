@@ -154,7 +154,9 @@ func (h *forks) step() {
 		h.elect()
 	case r < 80:
 		h.now = h.now.Add(time.Minute)
-		n.log.Dir().RunJobs()
+		if n.log.Dir().RunJobs(); r < 73 {
+			h.must(n.log.Dir().Checkpoint())
+		}
 		h.note(n, "runs its jobs")
 	case r < 82:
 		n.log.Dir().SleepIdle()

@@ -18,6 +18,9 @@ var ErrMirrored = fmt.Errorf("the topic is a read-only mirror until `blumfeld mi
 
 // AppendMirrored appends whole batches with their offsets and leader epochs, like Append with acks -1.
 func (p *Partition) AppendMirrored(run []byte, leaderEpoch int32) (Appended, error) {
+	if err := p.prepareLeader(leaderEpoch, func(log *logstore.Log) error { return log.PrepareMirrored(run) }); err != nil {
+		return Appended{}, err
+	}
 	return p.appendAs(true, leaderEpoch, -1, int64(len(run)), func(log *logstore.Log, _ int32) (logstore.AppendInfo, error) {
 		base := log.Offsets().LogEnd
 		due, err := log.WriteMirrored(run)
