@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/election"
 )
 
 // AlterPartition changes the ISR of a partition that this broker leads. The argument `topic` is the topic id. With the name, the
@@ -66,7 +67,7 @@ func (c *Controller) planISR(img *metadata.Image, a *metadata.ISRChange) (*chang
 	if err := checkAlterPartition(img, c.opts.NodeID, current, a.From, a.ISR, a.Epochs); err != nil {
 		return nil, err
 	}
-	next, changed := changePartition(current, partitionChange{isr: a.ISR, eligible: img.Active, recovered: !a.From.Recovering, minInsync: minInsync(img, t)})
+	next, changed := election.Apply(current, election.Change{ISR: a.ISR, Eligible: img.Active, Recovered: !a.From.Recovering, MinInsync: minInsync(img, t)})
 	if a.State = next; !changed {
 		return nil, nil
 	}

@@ -6,6 +6,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/election"
+)
+
+// Election is the way to choose a leader, as in Kafka's PartitionChangeBuilder.Election.
+type Election uint8
+
+const (
+	// ElectOnline keeps a leader that can lead. Otherwise it chooses from the ISR, and then from the ELR.
+	ElectOnline = Election(election.Online)
+	// ElectPreferred is ElectOnline, but chooses the first replica if it is in the ISR and can lead.
+	ElectPreferred = Election(election.Preferred)
+	// ElectUnclean is ElectOnline, but falls back on another replica that did not begin with an empty log. Then records can be lost.
+	ElectUnclean = Election(election.Unclean)
 )
 
 // TopicPartition refers to a partition.
@@ -21,16 +34,16 @@ type TopicPartition struct {
 //
 // Errors, as in ReplicationControlManager.electLeader: ElectionNotNeeded, PreferredLeaderNotAvailable,
 // EligibleLeadersNotAvailable, UnknownTopicOrPartition; RequestTimedOut if ctx ended.
-func (c *Controller) ElectLeaders(ctx context.Context, partitions []TopicPartition, election Election) (errs []error, rev int64) {
+func (c *Controller) ElectLeaders(ctx context.Context, partitions []TopicPartition, kind Election) (errs []error, rev int64) {
 	errs = make([]error, len(partitions))
 	rev = c.updateForClient(ctx, len(partitions), func(img *metadata.Image, i int) (ch *change) {
-		ch, errs[i] = planElection(img, partitions[i], election)
+		ch, errs[i] = planElection(img, partitions[i], kind)
 		return ch
 	}, func(i int, err error) { errs[i] = err })
 	return errs, rev
 }
 
-func planElection(img *metadata.Image, tp TopicPartition, election Election) (*change, error) {
+func planElection(img *metadata.Image, tp TopicPartition, kind Election) (*change, error) {
 	t, ok := img.Topic(tp.Topic)
 	if !ok {
 		return nil, refuse(kerr.UnknownTopicOrPartition, "No such topic as %s", tp.Topic)
@@ -39,21 +52,21 @@ func planElection(img *metadata.Image, tp TopicPartition, election Election) (*c
 		return nil, refuse(kerr.UnknownTopicOrPartition, "No such partition as %s-%d", tp.Topic, tp.Partition)
 	}
 	p := t.Partitions[tp.Partition]
-	if election == ElectPreferred && len(p.Replicas) > 0 && p.Leader == p.Replicas[0] || election == ElectUnclean && p.Leader != metadata.NoLeader {
+	if kind == ElectPreferred && len(p.Replicas) > 0 && p.Leader == p.Replicas[0] || kind == ElectUnclean && p.Leader != metadata.NoLeader {
 		return nil, refuse(kerr.ElectionNotNeeded, "Leader election not needed for topic partition.")
 	}
 	if err := checkNoneAwaited(img, kerr.EligibleLeadersNotAvailable); err != nil {
 		return nil, err
 	}
-	next, changed := changePartition(p, partitionChange{election: election, eligible: mayLead(img, t, p), gone: gone(img), minInsync: minInsync(img, t)})
-	if changed && election == ElectUnclean && len(next.Removing) > 0 && allFunc(next.Removing, gone(img)) {
+	next, changed := election.Apply(p, election.Change{Kind: election.Kind(kind), Eligible: mayLead(img, t, p), Gone: gone(img), MinInsync: minInsync(img, t)})
+	if changed && kind == ElectUnclean && len(next.Removing) > 0 && allFunc(next.Removing, gone(img)) {
 		// The move may have waited only for a leader. No follower is left whose return would end it.
-		next, _ = changePartition(next, partitionChange{eligible: img.Active, minInsync: minInsync(img, t)})
+		next, _ = election.Apply(next, election.Change{Eligible: img.Active, MinInsync: minInsync(img, t)})
 	}
 	switch {
 	case changed:
 		return planPartition(img, t, tp.Partition, next), nil
-	case election == ElectPreferred:
+	case kind == ElectPreferred:
 		return nil, refuse(kerr.PreferredLeaderNotAvailable, "The preferred leader was not available.")
 	default:
 		return nil, refuse(kerr.EligibleLeadersNotAvailable, "Eligible topic partition leaders are not available.")
@@ -77,6 +90,8 @@ func gone(img *metadata.Image) func(id int32) bool {
 // ReelectLeaders returns the number of changed partitions. From revision rev on, the Image shows the changes.
 func (c *Controller) ReelectLeaders(ctx context.Context) (partitions int, rev int64, err error) {
 	return c.updateLedPartitions(ctx, func(img *metadata.Image, t *metadata.Topic, partition int32) (metadata.PartitionState, bool) {
-		return changePartition(t.Partitions[partition], partitionChange{eligible: img.Active, reelect: true, minInsync: minInsync(img, t)})
+		return election.Apply(t.Partitions[partition], election.Change{Eligible: img.Active, Reelect: true, MinInsync: minInsync(img, t)})
 	})
 }
+
+func without(ids []int32, leaves func(id int32) bool) []int32 { return election.Without(ids, leaves) }

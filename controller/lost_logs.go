@@ -1,11 +1,11 @@
 package controller
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/election"
 )
 
 // This file has what brokers tell the cluster about their logs.
@@ -45,21 +45,21 @@ func (c *Controller) ReportLogs(ctx context.Context, found func(t *metadata.Topi
 	hosted := func(p metadata.PartitionState) bool { return slices.Contains(p.Replicas, me) }
 	partitions, rev, err := c.updatePartitions(ctx, hosted, func(img *metadata.Image, t *metadata.Topic, partition int32) (metadata.PartitionState, bool) {
 		p := t.Partitions[partition]
-		change := partitionChange{eligible: img.Active, minInsync: minInsync(img, t), compares: compares(img, p)}
+		change := election.Change{Eligible: img.Active, MinInsync: minInsync(img, t), Compares: compares(img, p)}
 		switch state, remains := found(t, partition); {
 		case state == LogWhole && slices.Contains(p.Awaited, me),
 			state == LogGone && p.Undecided() && len(p.Replicas) == 1: // there is no last leader to fall back on
-			change.returned = []int32{me}
+			change.Returned = []int32{me}
 		case state == LogWhole || state == LogUnknown:
 			return p, false
 		case state == LogDamaged:
-			change.lostLog, change.remains, change.reelect = []int32{me}, remains, true
-			next, changed := changePartition(p, change)
+			change.LostLog, change.Remains, change.Reelect = []int32{me}, remains, true
+			next, changed := election.Apply(p, change)
 			return next, changed && next.Leader != me && slices.Contains(slices.Concat(p.ISR, p.ELR), next.Leader)
 		default:
-			change.lostLog, change.awaits, change.insists, change.remains = []int32{me}, state != LogGone, state == LogAway, remains
+			change.LostLog, change.Awaits, change.Insists, change.Remains = []int32{me}, state != LogGone, state == LogAway, remains
 		}
-		return changePartition(p, change)
+		return election.Apply(p, change)
 	})
 	if err == nil {
 		_, err = c.WaitRevision(ctx, rev)
@@ -84,7 +84,7 @@ func (c *Controller) HandOver(ctx context.Context, topic [16]byte, partition, to
 		if t.ID != topic || n != partition || !slices.Contains(p.ISR, to) || !img.Healthy(to) {
 			return p, false
 		}
-		next, changed := changePartition(p, partitionChange{eligible: func(id int32) bool { return id == to }, minInsync: minInsync(img, t)})
+		next, changed := election.Apply(p, election.Change{Eligible: func(id int32) bool { return id == to }, MinInsync: minInsync(img, t)})
 		return next, changed && next.Leader == to
 	})
 	if err == nil {
@@ -99,11 +99,6 @@ func compares(img *metadata.Image, p metadata.PartitionState) bool {
 		n, _ := img.Node(id)
 		return len(n.Directories) > 0
 	})
-}
-
-// collectsOffers reports whether the next leader of a partition will be the replica with the longest log.
-func collectsOffers(p metadata.PartitionState) bool {
-	return p.Leader == metadata.NoLeader && len(p.ISR) == 0 && len(p.ELR) == 0 && len(p.Crashed) > 0
 }
 
 // OfferLogs tells the cluster how long this broker's logs are, for the partitions that have no leader because all their complete replicas have
@@ -121,7 +116,7 @@ func (c *Controller) OfferLogsFrom(ctx context.Context, start func(t *metadata.T
 ) error {
 	me, complete := c.opts.NodeID, len(c.Image().AwaitedBrokers()) == 0
 	asked := func(p metadata.PartitionState) bool {
-		return collectsOffers(p) && slices.Contains(p.Replicas, me) && !slices.Contains(p.BeganEmpty, me) && (complete || !p.Undecided())
+		return election.AsksForOffer(p, me) && (complete || !p.Undecided())
 	}
 	_, _, err := c.updatePartitions(ctx, asked, func(img *metadata.Image, t *metadata.Topic, partition int32) (metadata.PartitionState, bool) {
 		p := t.Partitions[partition]
@@ -131,84 +126,7 @@ func (c *Controller) OfferLogsFrom(ctx context.Context, start func(t *metadata.T
 		if !ok || b.Unclean || b.Epoch != c.epoch.Load() || p.Undecided() && len(img.AwaitedBrokers()) > 0 {
 			return p, false
 		}
-		if img.Format() >= metadata.Format5 && !p.Undecided() { // after a rebuild, the logs can have different histories
-			if best, ok := bestOffer(img, p); ok && best.Replica == me {
-				offer.Start = leastStart(p, best)
-			}
-			offer.Start = start(t, partition, offer.Start)
-		}
-		if slices.Contains(p.Offers, offer) {
-			return p, false
-		}
-		p.Offers = append(slices.DeleteFunc(slices.Clone(p.Offers), func(o metadata.Offer) bool { return o.Replica == me }), offer)
-		if next, elected := changePartition(p, partitionChange{longest: longestLog(img, p), eligible: img.Active, minInsync: minInsync(img, t)}); elected {
-			return next, true
-		}
-		p.PartitionEpoch++
-		return p, true
+		return election.Offer(img, p, offer, minInsync(img, t), func(least int64) int64 { return start(t, partition, least) })
 	})
 	return err
-}
-
-// longestLog returns a list with the replica that has offered the longest log. The list is empty while an offer is missing: of a replica in
-// Crashed, or of another replica whose broker runs or is starting. It is also empty while a log is awaited, or if no replica in Crashed can
-// open its log. Among equal logs the last leader wins.
-//
-// A later leader epoch alone does not make a log better than those in Crashed: the last leader can have committed records of an earlier epoch
-// without writing any itself. So another replica wins only with more of the same epoch, or with records of the last leader's own epoch.
-// A log whose records are all deleted has no epoch. A replica is known to continue it if it has seen this deletion.
-func longestLog(img *metadata.Image, p metadata.PartitionState) []int32 {
-	if best, ok := bestOffer(img, p); ok && best.Start >= leastStart(p, best) {
-		return []int32{best.Replica}
-	}
-	return nil
-}
-
-// leastStart returns the log start that a replica needs before it leads. If it was not in sync, it can have missed a deletion.
-func leastStart(p metadata.PartitionState, of metadata.Offer) (start int64) {
-	for _, o := range p.Offers {
-		if slices.Contains(p.Crashed, o.Replica) && !slices.Contains(p.Crashed, of.Replica) {
-			start = max(start, min(o.Start, of.End))
-		}
-	}
-	return start
-}
-
-func bestOffer(img *metadata.Image, p metadata.PartitionState) (best metadata.Offer, complete bool) {
-	if !collectsOffers(p) || len(p.Awaited) > 0 {
-		return best, false
-	}
-	notCrashed := func(id int32) bool { return !slices.Contains(p.Crashed, id) }
-	best = metadata.Offer{LeaderEpoch: -1, End: -1}
-	crashedEpoch, crashedEnd := best.LeaderEpoch, best.End
-	for _, id := range slices.Concat(without(lastLeader(p), notCrashed), p.Crashed, p.Replicas) {
-		b, registered := img.Broker(id)
-		crashed := !notCrashed(id)
-		if !registered || slices.Contains(p.BeganEmpty, id) || !crashed && b.Fenced && !b.Unclean {
-			continue
-		}
-		i := slices.IndexFunc(p.Offers, func(o metadata.Offer) bool { return o.Replica == id && o.BrokerEpoch == b.Epoch })
-		if i < 0 {
-			return best, false
-		}
-		offer := p.Offers[i]
-		if crashed {
-			crashedEpoch, crashedEnd = max(crashedEpoch, offer.LeaderEpoch), max(crashedEnd, offer.End)
-		}
-		newer := cmp.Compare(offer.LeaderEpoch, best.LeaderEpoch)
-		if offer.LeaderEpoch < 0 || best.LeaderEpoch < 0 { // retention has deleted all records of one log
-			newer = 0
-		}
-		mayDiverge := newer > 0
-		if best.LeaderEpoch < 0 && offer.LeaderEpoch >= 0 && img.Format() >= metadata.Format5 { // earlier offers have no start
-			mayDiverge = offer.LeaderEpoch != crashedEpoch && offer.Start < crashedEnd
-		}
-		if mayDiverge && !crashed && offer.LeaderEpoch < p.LeaderEpoch-1 {
-			continue
-		}
-		if cmp.Or(newer, cmp.Compare(offer.End, best.End)) > 0 {
-			best = offer
-		}
-	}
-	return best, crashedEnd >= 0
 }

@@ -7,6 +7,7 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/election"
 )
 
 func TestLongestLog(t *testing.T) {
@@ -55,7 +56,7 @@ func TestLongestLog(t *testing.T) {
 		"no complete replica has its log":  {3, []metadata.Offer{offer(1, 5, 10), offer(2, -1, -1)}, "[]"},
 	} {
 		p := metadata.PartitionState{Leader: metadata.NoLeader, LeaderEpoch: 7, Replicas: []int32{1, 2, tt.third}, LastKnownELR: []int32{2}, Crashed: []int32{2}, Offers: tt.offers}
-		if got := fmt.Sprint(longestLog(img, p)); got != tt.want {
+		if got := fmt.Sprint(election.LongestLog(img, p)); got != tt.want {
 			t.Errorf("%s: %s, want %s", name, got, tt.want)
 		}
 	}

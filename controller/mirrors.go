@@ -9,6 +9,7 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/election"
 )
 
 // ChangeMirrors commits what `decide` returns for the newest Image, and waits until the Image shows it. The transaction must write a key of
@@ -135,7 +136,7 @@ func (c *Controller) CopyAnew(ctx context.Context, mirror string, list []Recopy)
 			next.History, next.Copy.Stop = max(p.History+1, history), r.Stop
 			if next.Leader == metadata.NoLeader { // nothing is committed yet, so a lost log no longer matters
 				next.ISR, next.ELR, next.Crashed, next.Awaited, next.BeganEmpty = nil, next.Replicas, nil, nil, nil
-				next, _ = changePartition(next, partitionChange{eligible: c.Image().Active})
+				next, _ = election.Apply(next, election.Change{Eligible: c.Image().Active})
 			}
 			*p = next
 		}}

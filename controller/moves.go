@@ -12,6 +12,7 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/election"
 	"blumfeld/internal/kafka/wire"
 )
 
@@ -43,8 +44,8 @@ type Move struct {
 // NewMove returns the move that takes a partition to these replicas.
 func NewMove(t *metadata.Topic, partition int32, target []int32) Move {
 	p := t.Partitions[partition]
-	r := newReassignment(p.Replicas, target)
-	return Move{t.ID, partition, p.ModRevision, r.replicas, r.adding, r.removing}
+	r := election.NewReassignment(p.Replicas, target)
+	return Move{t.ID, partition, p.ModRevision, r.Replicas, r.Adding, r.Removing}
 }
 
 // inTerm calls updateEach with the condition that this controller is still the active one. It returns when the Image shows the changes.
@@ -107,9 +108,9 @@ func (c *Controller) writeMoves(ctx context.Context, moves []Move, own bool) err
 
 // planMove returns the write for a move, or nil, and whether it ends a running reassignment.
 func planMove(img *metadata.Image, m Move, own bool) (_ *change, ends bool) {
-	election := ElectOnline
+	kind := election.Online
 	if own {
-		election = ElectPreferred
+		kind = election.Preferred
 	}
 	t, ok := img.TopicByID(m.Topic)
 	if !ok {
@@ -122,8 +123,9 @@ func planMove(img *metadata.Image, m Move, own bool) (_ *change, ends bool) {
 		!allFunc(added, func(id int32) bool { return img.Active(id) && img.TakesReplicas(id) && !lacksTier(img, t)(id) }) {
 		return nil, false
 	}
-	next, changed := changePartition(p, partitionChange{
-		reassign: &reassignment{m.Replicas, m.Adding, m.Removing, own}, election: election, eligible: withTier(img, t, p, img.Active), minInsync: minInsync(img, t),
+	next, changed := election.Apply(p, election.Change{
+		Reassign: &election.Reassignment{Replicas: m.Replicas, Adding: m.Adding, Removing: m.Removing, Automatic: own},
+		Kind:     kind, Eligible: withTier(img, t, p, img.Active), MinInsync: minInsync(img, t),
 	})
 	if !changed {
 		return nil, false

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/election"
 )
 
 // Reassignment is a request for other replicas of a partition. If Replicas is nil, the request cancels the reassignment
@@ -45,12 +46,12 @@ func (c *Controller) planReassignment(img *metadata.Image, r Reassignment, facto
 	if err := checkNoneAwaited(img, kerr.InvalidReplicaAssignment); err != nil {
 		return nil, err
 	}
-	var next *reassignment
+	var next *election.Reassignment
 	if r.Replicas == nil {
 		if !p.Reassigning() {
 			return nil, refuseWithCode(kerr.NoReassignmentInProgress)
 		}
-		next = &reassignment{replicas: originalReplicas(p)}
+		next = &election.Reassignment{Replicas: originalReplicas(p)}
 	} else {
 		if err := checkReplicas(img, r.Replicas); err != nil {
 			return nil, err
@@ -61,14 +62,14 @@ func (c *Controller) planReassignment(img *metadata.Image, r Reassignment, facto
 		if slices.Equal(r.Replicas, p.Replicas) && !p.Reassigning() {
 			return nil, nil
 		}
-		if next = newReassignment(p.Replicas, r.Replicas); len(next.adding) > 0 && c.onlyWriter() {
+		if next = election.NewReassignment(p.Replicas, r.Replicas); len(next.Adding) > 0 && c.onlyWriter() {
 			return nil, refuse(kerr.InvalidReplicaAssignment, "Replicas cannot be moved: this broker is not part of a cluster.")
 		}
-		if err := checkTakers(img, t, next.adding); err != nil {
+		if err := checkTakers(img, t, next.Adding); err != nil {
 			return nil, err
 		}
 	}
-	state, changed := changePartition(p, partitionChange{reassign: next, eligible: img.Active, minInsync: minInsync(img, t)})
+	state, changed := election.Apply(p, election.Change{Reassign: next, Eligible: img.Active, MinInsync: minInsync(img, t)})
 	if !changed {
 		return nil, nil
 	}
@@ -78,52 +79,12 @@ func (c *Controller) planReassignment(img *metadata.Image, r Reassignment, facto
 			"unclean leader election.", r.Topic, r.Partition)
 	}
 	ch := planPartition(img, t, r.Partition, state)
-	ch.conds = append(ch.conds, registrations(img, next.adding)...) // see RemoveDrained
+	ch.conds = append(ch.conds, registrations(img, next.Adding)...) // see RemoveDrained
 	return ch, nil
-}
-
-// reassignment has the new replicas of a partition. See metadata.PartitionState.
-type reassignment struct {
-	replicas, adding, removing []int32
-	automatic                  bool
-}
-
-// newReassignment returns the reassignment from the current replicas to the target. Until the reassignment ends, the partition has
-// the replicas of both lists, with the target replicas first.
-func newReassignment(current, target []int32) *reassignment {
-	notIn := func(list []int32) func(int32) bool { return func(id int32) bool { return !slices.Contains(list, id) } }
-	in := func(list []int32) func(int32) bool { return func(id int32) bool { return slices.Contains(list, id) } }
-	r := &reassignment{adding: without(target, in(current)), removing: without(current, in(target))}
-	r.replicas = slices.Concat(target, without(current, notIn(r.removing)))
-	return r
 }
 
 // originalReplicas returns the replicas that a partition had before its current reassignment. Without a reassignment, these are all
 // replicas.
 func originalReplicas(p metadata.PartitionState) []int32 {
 	return without(p.Replicas, func(id int32) bool { return slices.Contains(p.Adding, id) })
-}
-
-// completeReassignment ends the reassignment of a partition when three conditions hold. First, all added replicas are in the ISR.
-// Second, the ISR still has at least min.insync.replicas members without the removed replicas. Third, one of these members can
-// lead.
-//
-// Without the third condition, the partition could lose its leader. If the remaining ISR members then lost records, the ISR and the
-// ELR would be empty. Then only the last leader may be elected (see election.go), but it would no longer be a replica. Kafka does
-// not need this condition. In Kafka, the write that fences a broker also removes this broker from every ISR, so each member of an
-// ISR can lead.
-//
-// Deviation: in the second condition, Kafka requires only one member instead of min.insync.replicas members. Then a single broker
-// could have the only copy of committed records, although min.insync.replicas promises more copies.
-func completeReassignment(p metadata.PartitionState, minInsync int32, eligible func(id int32) bool) metadata.PartitionState {
-	leaves := func(id int32) bool { return slices.Contains(p.Removing, id) }
-	replicas, isr := without(p.Replicas, leaves), without(p.ISR, leaves)
-	enough := len(isr) >= max(1, min(int(minInsync), len(replicas)))
-	added := allFunc(p.Adding, func(id int32) bool { return slices.Contains(isr, id) })
-	if !p.Reassigning() || !enough || !added || !slices.ContainsFunc(isr, eligible) {
-		return p
-	}
-	p.Replicas, p.ISR = replicas, isr
-	p.Adding, p.Removing = nil, nil
-	return p
 }

@@ -10,6 +10,7 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/election"
 )
 
 // Metadata from a backup, from an old copy, or from the logs of one broker, is only a hint. The logs of all brokers decide:
@@ -26,7 +27,7 @@ func (c *Controller) Undecide(ctx context.Context, floor int32) error {
 	all := func(metadata.PartitionState) bool { return true }
 	_, rev, err := c.updatePartitions(ctx, all, func(_ *metadata.Image, t *metadata.Topic, n int32) (metadata.PartitionState, bool) {
 		p := t.Partitions[n]
-		next := undecided(p.Replicas, 0)
+		next := election.Undecided(p.Replicas, 0)
 		if p.Undecided() { // the claims stay
 			next = p
 		}
@@ -41,10 +42,6 @@ func (c *Controller) Undecide(ctx context.Context, floor int32) error {
 		_, err = c.WaitRevision(ctx, rev)
 	}
 	return err
-}
-
-func undecided(replicas []int32, leaderEpoch int32) metadata.PartitionState {
-	return metadata.PartitionState{Leader: metadata.NoLeader, LeaderEpoch: leaderEpoch, Replicas: replicas, Crashed: replicas}
 }
 
 // checkNoneAwaited refuses a user's decision about replicas or leaders, which could overrule logs that are not claimed yet.
@@ -75,7 +72,7 @@ func (c *Controller) ClaimLogs(ctx context.Context, claims []Claim) error {
 	// A new topic gets its other partitions in a second step. If two brokers created a large one at once, the loser would undo the winner's.
 	for _, plan := range []func(*metadata.Image, Claim, metadata.PartitionState) *change{c.planClaimedTopic, planClaimedPartitions} {
 		var failed error
-		c.updateEach(ctx, len(claims), func(img *metadata.Image, i int) *change { return plan(img, claims[i], undecided(me, epoch)) },
+		c.updateEach(ctx, len(claims), func(img *metadata.Image, i int) *change { return plan(img, claims[i], election.Undecided(me, epoch)) },
 			func(i int, err error) { failed = fmt.Errorf("topic %s: %w", claims[i].Name, err) })
 		if _, err := c.Sync(ctx); err != nil || failed != nil {
 			return errors.Join(failed, err)
@@ -90,7 +87,7 @@ func (c *Controller) ClaimLogs(ctx context.Context, claims []Claim) error {
 	}
 	_, rev, err := c.updatePartitions(ctx, metadata.PartitionState.Undecided, func(_ *metadata.Image, t *metadata.Topic, n int32) (metadata.PartitionState, bool) {
 		_, has := slices.BinarySearch(own[TopicRef{Name: t.Name, ID: t.ID}], n)
-		return claimed(t.Partitions[n], c.opts.NodeID, has)
+		return election.Claimed(t.Partitions[n], c.opts.NodeID, has)
 	})
 	if err == nil {
 		_, err = c.WaitRevision(ctx, rev)
@@ -114,23 +111,6 @@ func (c *Controller) RaiseHistories(ctx context.Context, claims []Claim) error {
 		}
 	}
 	return c.ChangeCopies(ctx, changes)
-}
-
-// claimed returns the state of an undecided partition after a broker has said whether it has a log. A replica without one gets an empty log,
-// which must not pass for a complete one.
-func claimed(p metadata.PartitionState, broker int32, hasLog bool) (metadata.PartitionState, bool) {
-	next, listed := p, slices.Contains(p.Replicas, broker)
-	next.BeganEmpty = without(p.BeganEmpty, func(id int32) bool { return id == broker })
-	if listed && !hasLog {
-		next.BeganEmpty = append(slices.Clip(next.BeganEmpty), broker)
-	} else if !listed && hasLog {
-		next.Replicas, next.Awaited = append(slices.Clip(p.Replicas), broker), nil
-	}
-	if next.Crashed = crashedReplicas(p, next, partitionChange{}); next.Equal(p) {
-		return p, false
-	}
-	next.PartitionEpoch++
-	return next, true
 }
 
 func (c *Controller) planClaimedTopic(img *metadata.Image, claim Claim, first metadata.PartitionState) *change {

@@ -8,6 +8,7 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/election"
 )
 
 // RegisterBroker registers a broker and returns the registration from the new Image. Each start of a broker is a new incarnation. If
@@ -163,7 +164,7 @@ func (c *Controller) UnregisterBroker(ctx context.Context, id int32) (rev int64,
 	_, _, err = c.updatePartitions(ctx, holds, func(img *metadata.Image, t *metadata.Topic, partition int32) (metadata.PartitionState, bool) {
 		p := t.Partitions[partition]
 		eligible := func(other int32) bool { return other != id && img.Active(other) }
-		return changePartition(p, partitionChange{leaves: func(other int32) bool { return other == id }, eligible: eligible, minInsync: minInsync(img, t)})
+		return election.Apply(p, election.Change{Leaves: func(other int32) bool { return other == id }, Eligible: eligible, MinInsync: minInsync(img, t)})
 	})
 	if err != nil {
 		return 0, err
@@ -194,10 +195,10 @@ func (c *Controller) LeaveISR(ctx context.Context, unusable func(topic string, p
 		if !unusable(t.Name, partition) {
 			return p, false
 		}
-		next, changed := changePartition(p, partitionChange{
-			leaves:    func(id int32) bool { return id == me },
-			eligible:  func(id int32) bool { return id != me && img.Active(id) },
-			minInsync: minInsync(img, t),
+		next, changed := election.Apply(p, election.Change{
+			Leaves:    func(id int32) bool { return id == me },
+			Eligible:  func(id int32) bool { return id != me && img.Active(id) },
+			MinInsync: minInsync(img, t),
 		})
 		if next.Leader == metadata.NoLeader {
 			return p, false

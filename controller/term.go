@@ -11,6 +11,7 @@ import (
 	"blumfeld/controller/liveness"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/election"
 )
 
 // rescanPause is the time between two scans of all partitions if no registration changes.
@@ -260,18 +261,18 @@ func (t *Term) settlePartition(img *metadata.Image, topic *metadata.Topic, parti
 	if !t.lasts(img) {
 		return p, false
 	}
-	election := ElectOnline
+	kind := election.Online
 	if uncleanElection(img, topic, t.c.cluster.Load().UncleanElection) && !p.Undecided() { // otherwise the first broker to start would win
-		election = ElectUnclean
+		kind = election.Unclean
 	}
-	return changePartition(p, partitionChange{
-		election:  election,
-		leaves:    leavesISR(img, p, minInsync(img, topic)),
-		lost:      func(id int32) bool { b, ok := img.Broker(id); return ok && b.Unclean },
-		minInsync: minInsync(img, topic),
-		eligible:  mayLead(img, topic, p),
-		compares:  compares(img, p),
-		longest:   longestLog(img, p),
+	return election.Apply(p, election.Change{
+		Kind:      kind,
+		Leaves:    leavesISR(img, p, minInsync(img, topic)),
+		Lost:      func(id int32) bool { b, ok := img.Broker(id); return ok && b.Unclean },
+		MinInsync: minInsync(img, topic),
+		Eligible:  mayLead(img, topic, p),
+		Compares:  compares(img, p),
+		Longest:   election.LongestLog(img, p),
 	})
 }
 
@@ -290,7 +291,7 @@ func (t *Term) restorePreferred(ctx context.Context) error {
 		if !t.lasts(img) {
 			return p, false
 		}
-		return changePartition(p, partitionChange{election: ElectPreferred, eligible: mayLead(img, topic, p), minInsync: minInsync(img, topic)})
+		return election.Apply(p, election.Change{Kind: election.Preferred, Eligible: mayLead(img, topic, p), MinInsync: minInsync(img, topic)})
 	}, t.owned())
 	return err
 }

@@ -43,6 +43,7 @@ var allowed = map[string][]string{
 	"broker/share/service":        {"broker/api", "broker/config", "broker/peer", "broker/replica", "broker/settings", "broker/share", "broker/share/coordinator", "broker/share/deadletter", "broker/share/leader", "broker/share/router", "controller", "controller/group", "controller/metadata", "protocol/batch"},
 	"broker/trace":                {"broker/api", "broker/config", "protocol", "protocol/batch", "internal/lib/escape"}, // config says which values are secret
 	"integration/rawclient":       {"broker/network", "protocol/batch"},
+	"internal/election":           {"controller/metadata", "internal/lineage"},
 	"internal/bucket":             {},
 	"internal/bucket/folder":      {"internal/lib/atomicfile", "internal/bucket"},
 	"internal/bucket/s3":          {"internal/bucket", "internal/lib/textfile"},
@@ -140,10 +141,10 @@ var allowed = map[string][]string{
 	"cli/records":           {"cli/internal/strayread", "internal/kafka/rpc", "admin", "admin/jsonl", "cli/call", "cli/schemas", "cli/terminal", "internal/kafka/listoffsets"},
 	"cli/kafkatools":        {"admin", "cli/call", "cli/records", "cli/terminal", "internal/version"}, // Kafka's console tools are other flags for produce and consume
 
-	"controller":                 {"internal/tier", "controller/liveness", "controller/metadata", "controller/store", "internal/kafka/wire", "security/acl", "security/quota", "security/sasl", "security/token"}, // controller creates topics, elects leaders and changes configurations
-	"controller/metadata":        {"internal/lineage", "internal/tier", "controller/store", "internal/status/degraded", "security/acl", "security/quota", "security/sasl", "security/token"},                      // metadata owns the metadata in memory, and its keys and values in the store
-	"controller/store":           {},                                                                                                                                                                              // store owns the Store interface and a store in memory
-	"controller/store/storetest": {"controller/store"},                                                                                                                                                            // storetest owns the tests that every Store passes
+	"controller":                 {"internal/election", "internal/lineage", "internal/tier", "controller/liveness", "controller/metadata", "controller/store", "internal/kafka/wire", "security/acl", "security/quota", "security/sasl", "security/token"}, // controller creates topics, elects leaders and changes configurations
+	"controller/metadata":        {"internal/lineage", "internal/tier", "controller/store", "internal/status/degraded", "security/acl", "security/quota", "security/sasl", "security/token"},                                                               // metadata owns the metadata in memory, and its keys and values in the store
+	"controller/store":           {},                                                                                                                                                                                                                       // store owns the Store interface and a store in memory
+	"controller/store/storetest": {"controller/store"},                                                                                                                                                                                                     // storetest owns the tests that every Store passes
 	"controller/etcd":            {"controller/etcd/kv", "controller/store", "internal/lib/atomicfile"},
 	"controller/etcd/kv":         {"controller/store"},                       // kv owns the requests for etcd that all stores in the cluster send
 	"controller/etcd/remote":     {"controller/etcd/kv", "controller/store"}, // remote owns the connections to the voters, for nodes that are not voters; only voters store the metadata
@@ -345,7 +346,7 @@ var allowedInTests = map[string][]string{
 	"broker/share":              {"integration/script"},
 	"broker/share/state":        {"integration/script"},
 	"broker/share/coordinator":  {"controller", "controller/store", "logstore/vfs"},
-	"controller":                {"integration/script"},
+	"internal/election":         {"integration/script"},
 	"controller/etcd":           {"controller", "controller/etcd/remote", "controller/liveness", "controller/metadata", "controller/store/storetest", "integration/process"}, // process holds the ports of voters that restart
 	"controller/liveness":       {"integration/script"},
 	"controller/group":          {"controller/etcd", "controller/group/grouptest", "integration/script"}, // the tests measure the cost of groups in the real store, etcd

@@ -1,4 +1,4 @@
-package controller
+package election
 
 import (
 	"fmt"
@@ -33,7 +33,7 @@ import (
 //	elect preferred|unclean|online
 //	reelect                the leader stays and starts a new leader epoch
 //
-// With "unclean", a command elects leaders with ElectUnclean instead of ElectOnline. With "recovering", the leader has not recovered
+// With "unclean", a command elects leaders with Unclean instead of Online. With "recovering", the leader has not recovered
 // from an unclean election yet.
 func TestElections(t *testing.T) {
 	script.Run(t, "testdata/elections/*.txt", func(t *testing.T, out io.Writer) func(*script.Command) {
@@ -83,11 +83,11 @@ func (e electionScript) String() string {
 }
 
 func (e *electionScript) run(c *script.Command) {
-	change := partitionChange{eligible: func(id int32) bool { return !slices.Contains(e.fenced, id) }, minInsync: e.minInsync}
-	change.gone = func(id int32) bool { return slices.Contains(e.gone, id) }
-	change.compares = e.compares
+	change := Change{Eligible: func(id int32) bool { return !slices.Contains(e.fenced, id) }, MinInsync: e.minInsync}
+	change.Gone = func(id int32) bool { return slices.Contains(e.gone, id) }
+	change.Compares = e.compares
 	if c.Has("unclean") {
-		change.election = ElectUnclean
+		change.Kind = Unclean
 	}
 	switch c.Name {
 	case "partition":
@@ -98,7 +98,7 @@ func (e *electionScript) run(c *script.Command) {
 	case "fence":
 		id := int32(c.ParseNumber(c.Word(0)))
 		e.fenced = append(e.fenced, id)
-		change.leaves = func(other int32) bool { return other == id }
+		change.Leaves = func(other int32) bool { return other == id }
 	case "register":
 		e.fenced = append(e.fenced, int32(c.ParseNumber(c.Word(0))))
 		return
@@ -109,38 +109,38 @@ func (e *electionScript) run(c *script.Command) {
 		e.gone = append(e.gone, int32(c.ParseNumber(c.Word(0))))
 	case "crash":
 		id := int32(c.ParseNumber(c.Word(0)))
-		change.lost = func(other int32) bool { return other == id }
+		change.Lost = func(other int32) bool { return other == id }
 	case "empty":
-		change.lostLog = c.ParseIDs(c.Word(0))
-		change.insists, change.remains = c.Has("away"), c.Has("remains")
-		change.awaits = change.insists || c.Has("lost")
+		change.LostLog = c.ParseIDs(c.Word(0))
+		change.Insists, change.Remains = c.Has("away"), c.Has("remains")
+		change.Awaits = change.Insists || c.Has("lost")
 	case "back":
-		change.returned = c.ParseIDs(c.Word(0))
+		change.Returned = c.ParseIDs(c.Word(0))
 	case "longest":
-		change.longest = c.ParseIDs(c.Word(0))
+		change.Longest = c.ParseIDs(c.Word(0))
 	case "reassign":
-		change.reassign = newReassignment(e.p.Replicas, c.ParseIDs(c.Word(0)))
-		change.minInsync = e.minInsync
+		change.Reassign = NewReassignment(e.p.Replicas, c.ParseIDs(c.Word(0)))
+		change.MinInsync = e.minInsync
 	case "min":
 		e.minInsync = int32(c.ParseNumber(c.Word(0)))
-		change.minInsync = e.minInsync
+		change.MinInsync = e.minInsync
 	case "isr":
-		change.isr = c.ParseIDs(c.Word(0))
-		change.recovered = !c.Has("recovering")
+		change.ISR = c.ParseIDs(c.Word(0))
+		change.Recovered = !c.Has("recovering")
 	case "elect":
 		switch c.Word(0) {
 		case "preferred":
-			change.election = ElectPreferred
+			change.Kind = Preferred
 		case "unclean", "online":
 		default:
 			c.Fatalf("unknown election")
 		}
 	case "reelect":
-		change.reelect = true
+		change.Reelect = true
 	default:
 		c.Fatalf("unknown command")
 	}
-	e.p, _ = changePartition(e.p, change)
+	e.p, _ = Apply(e.p, change)
 }
 
 // check checks the invariants of a change.
@@ -174,9 +174,9 @@ func join(ids []int32) string {
 // TestElectionWithoutReplicas checks that a partition without replicas gets no leader. A partition has no replicas if its
 // state was lost.
 func TestElectionWithoutReplicas(t *testing.T) {
-	for _, election := range []Election{ElectOnline, ElectPreferred, ElectUnclean} {
+	for _, election := range []Kind{Online, Preferred, Unclean} {
 		p := metadata.PartitionState{Leader: metadata.NoLeader}
-		if next, changed := changePartition(p, partitionChange{election: election, eligible: func(int32) bool { return true }, reelect: true}); changed {
+		if next, changed := Apply(p, Change{Kind: election, Eligible: func(int32) bool { return true }, Reelect: true}); changed {
 			t.Errorf("the partition changed to %+v, want no change", next)
 		}
 	}

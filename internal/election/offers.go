@@ -1,0 +1,108 @@
+package election
+
+import (
+	"cmp"
+	"slices"
+
+	"blumfeld/controller/metadata"
+)
+
+// Cluster is what the choice among offers reads of a [metadata.Image].
+type Cluster interface {
+	Format() int16
+	Broker(id int32) (metadata.Broker, bool)
+	Active(id int32) bool
+}
+
+// collectsOffers reports whether the next leader of a partition will be the replica with the longest log.
+func collectsOffers(p metadata.PartitionState) bool {
+	return p.Leader == metadata.NoLeader && len(p.ISR) == 0 && len(p.ELR) == 0 && len(p.Crashed) > 0
+}
+
+// AsksForOffer reports whether a broker has to offer its log.
+func AsksForOffer(p metadata.PartitionState, id int32) bool {
+	return collectsOffers(p) && slices.Contains(p.Replicas, id) && !slices.Contains(p.BeganEmpty, id)
+}
+
+// Offer notes an offer. The last one elects the leader. `start` returns the start of the offered log, after raising it to `least`.
+func Offer(img Cluster, p metadata.PartitionState, offer metadata.Offer, minInsync int32, start func(least int64) int64) (metadata.PartitionState, bool) {
+	me := offer.Replica
+	if img.Format() >= metadata.Format5 && !p.Undecided() { // after a rebuild, the logs can have different histories
+		if best, ok := bestOffer(img, p); ok && best.Replica == me {
+			offer.Start = leastStart(p, best)
+		}
+		offer.Start = start(offer.Start)
+	}
+	if slices.Contains(p.Offers, offer) {
+		return p, false
+	}
+	p.Offers = append(slices.DeleteFunc(slices.Clone(p.Offers), func(o metadata.Offer) bool { return o.Replica == me }), offer)
+	if next, elected := Apply(p, Change{Longest: LongestLog(img, p), Eligible: img.Active, MinInsync: minInsync}); elected {
+		return next, true
+	}
+	p.PartitionEpoch++
+	return p, true
+}
+
+// LongestLog returns a list with the replica that has offered the longest log. The list is empty while an offer is missing: of a replica in
+// Crashed, or of another replica whose broker runs or is starting. It is also empty while a log is awaited, or if no replica in Crashed can
+// open its log. Among equal logs the last leader wins.
+//
+// A later leader epoch alone does not make a log better than those in Crashed: the last leader can have committed records of an earlier epoch
+// without writing any itself. So another replica wins only with more of the same epoch, or with records of the last leader's own epoch.
+// A log whose records are all deleted has no epoch. A replica is known to continue it if it has seen this deletion.
+func LongestLog(img Cluster, p metadata.PartitionState) []int32 {
+	if best, ok := bestOffer(img, p); ok && best.Start >= leastStart(p, best) {
+		return []int32{best.Replica}
+	}
+	return nil
+}
+
+// leastStart returns the log start that a replica needs before it leads. If it was not in sync, it can have missed a deletion.
+func leastStart(p metadata.PartitionState, of metadata.Offer) (start int64) {
+	for _, o := range p.Offers {
+		if slices.Contains(p.Crashed, o.Replica) && !slices.Contains(p.Crashed, of.Replica) {
+			start = max(start, min(o.Start, of.End))
+		}
+	}
+	return start
+}
+
+func bestOffer(img Cluster, p metadata.PartitionState) (best metadata.Offer, complete bool) {
+	if !collectsOffers(p) || len(p.Awaited) > 0 {
+		return best, false
+	}
+	notCrashed := func(id int32) bool { return !slices.Contains(p.Crashed, id) }
+	best = metadata.Offer{LeaderEpoch: -1, End: -1}
+	crashedEpoch, crashedEnd := best.LeaderEpoch, best.End
+	for _, id := range slices.Concat(Without(lastLeader(p), notCrashed), p.Crashed, p.Replicas) {
+		b, registered := img.Broker(id)
+		crashed := !notCrashed(id)
+		if !registered || slices.Contains(p.BeganEmpty, id) || !crashed && b.Fenced && !b.Unclean {
+			continue
+		}
+		i := slices.IndexFunc(p.Offers, func(o metadata.Offer) bool { return o.Replica == id && o.BrokerEpoch == b.Epoch })
+		if i < 0 {
+			return best, false
+		}
+		offer := p.Offers[i]
+		if crashed {
+			crashedEpoch, crashedEnd = max(crashedEpoch, offer.LeaderEpoch), max(crashedEnd, offer.End)
+		}
+		newer := cmp.Compare(offer.LeaderEpoch, best.LeaderEpoch)
+		if offer.LeaderEpoch < 0 || best.LeaderEpoch < 0 { // retention has deleted all records of one log
+			newer = 0
+		}
+		mayDiverge := newer > 0
+		if best.LeaderEpoch < 0 && offer.LeaderEpoch >= 0 && img.Format() >= metadata.Format5 { // earlier offers have no start
+			mayDiverge = offer.LeaderEpoch != crashedEpoch && offer.Start < crashedEnd
+		}
+		if mayDiverge && !crashed && offer.LeaderEpoch < p.LeaderEpoch-1 {
+			continue
+		}
+		if cmp.Or(newer, cmp.Compare(offer.End, best.End)) > 0 {
+			best = offer
+		}
+	}
+	return best, crashedEnd >= 0
+}
