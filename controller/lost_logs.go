@@ -6,6 +6,7 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/election"
+	"blumfeld/internal/lineage"
 )
 
 // This file has what brokers tell the cluster about their logs.
@@ -114,6 +115,13 @@ func (c *Controller) OfferLogs(ctx context.Context, end func(t *metadata.Topic, 
 func (c *Controller) OfferLogsFrom(ctx context.Context, start func(t *metadata.Topic, partition int32, least int64) int64,
 	end func(t *metadata.Topic, partition int32) (epoch int32, offset int64, ok bool),
 ) error {
+	return c.OfferLineages(ctx, start, end, func(*metadata.Topic, int32) lineage.Lineage { return "" })
+}
+
+// OfferLineages is OfferLogsFrom with the terms of each log, which show whether it continues another.
+func (c *Controller) OfferLineages(ctx context.Context, start func(t *metadata.Topic, partition int32, least int64) int64,
+	end func(t *metadata.Topic, partition int32) (epoch int32, offset int64, ok bool), terms func(t *metadata.Topic, partition int32) lineage.Lineage,
+) error {
 	me, complete := c.opts.NodeID, len(c.Image().AwaitedBrokers()) == 0
 	asked := func(p metadata.PartitionState) bool {
 		return election.AsksForOffer(p, me) && (complete || !p.Undecided())
@@ -122,7 +130,7 @@ func (c *Controller) OfferLogsFrom(ctx context.Context, start func(t *metadata.T
 		p := t.Partitions[partition]
 		b, _ := img.Broker(me)
 		epoch, offset, ok := end(t, partition)
-		offer := metadata.Offer{Replica: me, BrokerEpoch: b.Epoch, LeaderEpoch: epoch, End: offset}
+		offer := metadata.Offer{Replica: me, BrokerEpoch: b.Epoch, LeaderEpoch: epoch, End: offset, Lineage: terms(t, partition)}
 		if !ok || b.Unclean || b.Epoch != c.epoch.Load() || p.Undecided() && len(img.AwaitedBrokers()) > 0 {
 			return p, false
 		}

@@ -204,7 +204,7 @@ func (m *Member) Admit(ctx context.Context) error {
 func (m *Member) offerLogs() {
 	for m.ctx.Err() == nil {
 		changed := m.controller.Changed()
-		if m.set.Await(m.ctx, m.controller.Image().Revision()) == nil && m.controller.OfferLogsFrom(m.ctx, m.set.RaiseStart, m.set.LogEnd) != nil {
+		if m.set.Await(m.ctx, m.controller.Image().Revision()) == nil && m.controller.OfferLineages(m.ctx, m.set.RaiseStart, m.set.LogEnd, m.set.Lineage) != nil {
 			backoff.Sleep(m.ctx, 100*time.Millisecond)
 			continue
 		}

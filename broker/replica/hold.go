@@ -6,6 +6,7 @@ import (
 	"io/fs"
 
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/lineage"
 	"blumfeld/logstore"
 )
 
@@ -75,6 +76,15 @@ func (s *Set) openFolder(o opening) (*logstore.Log, error) {
 		s.mu.Unlock()
 	}
 	return log, err
+}
+
+// Lineage returns the terms of a replica's log, or none if it is not open.
+func (s *Set) Lineage(t *metadata.Topic, partition int32) lineage.Lineage {
+	p, err := s.GetByID(t.ID, t.Name, partition)
+	if err != nil {
+		return ""
+	}
+	return p.Log().Lineage().Lineage
 }
 
 // LogEnd returns the newest leader epoch and the end offset of a replica's log, or -1 for what it does not have. It returns false if the

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"slices"
 
+	"blumfeld/internal/lineage"
 	"blumfeld/internal/status/degraded"
 )
 
@@ -115,6 +116,8 @@ type Offer struct {
 	LeaderEpoch int32 // the newest leader epoch in the log; -1: none
 	End         int64 // -1: the broker cannot open the log
 	Start       int64 // the log start, from Format5 on
+
+	Lineage lineage.Lineage // the newest terms, from Format6 on
 }
 
 // Equal reports whether two states are the same. It ignores ModRevision and Damaged.

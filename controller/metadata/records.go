@@ -62,7 +62,10 @@ func (p PartitionState) Encode() []byte {
 		m = appendInt(m, 2, o.BrokerEpoch)
 		m = appendInt(m, 3, int64(o.LeaderEpoch))
 		m = appendInt(m, 4, o.End)
-		b = appendBytes(b, 15, appendInt(m, 5, o.Start))
+		if m = appendInt(m, 5, o.Start); o.Lineage != "" {
+			m = appendBytes(m, 6, []byte(o.Lineage))
+		}
+		b = appendBytes(b, 15, m)
 	}
 	if p.UncleanEpoch != 0 {
 		b = appendInt(b, 19, int64(p.UncleanEpoch))
@@ -114,7 +117,7 @@ func decodePartitionState(v []byte, rev int64) (p PartitionState, err error) {
 			p.Crashed = f.ints()
 		case 15:
 			var o Offer
-			f.err = decode(f.bytes, into{1: &o.Replica, 2: &o.BrokerEpoch, 3: &o.LeaderEpoch, 4: &o.End, 5: &o.Start})
+			f.err = decode(f.bytes, into{1: &o.Replica, 2: &o.BrokerEpoch, 3: &o.LeaderEpoch, 4: &o.End, 5: &o.Start, 6: &o.Lineage})
 			p.Offers = append(p.Offers, o)
 		case 20:
 			p.Deleted = new(Deletion)

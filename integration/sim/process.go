@@ -201,7 +201,7 @@ func (p *process) offer() {
 	}
 	p.offering = true
 	p.start(time.Second, func(ctx context.Context) {
-		_ = p.controller.OfferLogsFrom(ctx, p.set.RaiseStart, p.set.LogEnd) // the next call tries again
+		_ = p.controller.OfferLineages(ctx, p.set.RaiseStart, p.set.LogEnd, p.set.Lineage) // the next call tries again
 		p.offering = false
 	})
 }

@@ -5,7 +5,11 @@ import (
 	"slices"
 
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/lineage"
 )
+
+// offeredTerms keeps the state of a partition small.
+const offeredTerms = 8
 
 // Cluster is what the choice among offers reads of a [metadata.Image].
 type Cluster interface {
@@ -26,6 +30,12 @@ func AsksForOffer(p metadata.PartitionState, id int32) bool {
 
 // Offer notes an offer. The last one elects the leader. `start` returns the start of the offered log, after raising it to `least`.
 func Offer(img Cluster, p metadata.PartitionState, offer metadata.Offer, minInsync int32, start func(least int64) int64) (metadata.PartitionState, bool) {
+	if offer.Lineage = offer.Lineage.Before(offer.End).Newest(offeredTerms); img.Format() < metadata.Format6 {
+		offer.Lineage = ""
+	}
+	if last := offer.Lineage.Last(); offer.LeaderEpoch < 0 && last.ID != 0 && !last.Recovered { // all records are deleted
+		offer.LeaderEpoch = last.Epoch
+	}
 	me := offer.Replica
 	if img.Format() >= metadata.Format5 && !p.Undecided() { // after a rebuild, the logs can have different histories
 		if best, ok := bestOffer(img, p); ok && best.Replica == me {
@@ -48,9 +58,11 @@ func Offer(img Cluster, p metadata.PartitionState, offer metadata.Offer, minInsy
 // Crashed, or of another replica whose broker runs or is starting. It is also empty while a log is awaited, or if no replica in Crashed can
 // open its log. Among equal logs the last leader wins.
 //
-// A later leader epoch alone does not make a log better than those in Crashed: the last leader can have committed records of an earlier epoch
-// without writing any itself. So another replica wins only with more of the same epoch, or with records of the last leader's own epoch.
-// A log whose records are all deleted has no epoch. A replica is known to continue it if it has seen this deletion.
+// A log that continues another is better; otherwise the later leader epoch is. But that alone does not make a log better than those in Crashed:
+// the last leader can have committed records of an earlier epoch without writing any itself. So another replica wins only if it continues the
+// best of them, with more of the same epoch, or with records of the last leader's own epoch.
+//
+// Without terms, a log whose records are all deleted has no epoch. A replica is taken to continue it if it has seen this deletion.
 func LongestLog(img Cluster, p metadata.PartitionState) []int32 {
 	if best, ok := bestOffer(img, p); ok && best.Start >= leastStart(p, best) {
 		return []int32{best.Replica}
@@ -74,7 +86,7 @@ func bestOffer(img Cluster, p metadata.PartitionState) (best metadata.Offer, com
 	}
 	notCrashed := func(id int32) bool { return !slices.Contains(p.Crashed, id) }
 	best = metadata.Offer{LeaderEpoch: -1, End: -1}
-	crashedEpoch, crashedEnd := best.LeaderEpoch, best.End
+	bestCrashed, crashedEpoch, crashedEnd := best, best.LeaderEpoch, best.End
 	for _, id := range slices.Concat(Without(lastLeader(p), notCrashed), p.Crashed, p.Replicas) {
 		b, registered := img.Broker(id)
 		crashed := !notCrashed(id)
@@ -90,12 +102,18 @@ func bestOffer(img Cluster, p metadata.PartitionState) (best metadata.Offer, com
 			crashedEpoch, crashedEnd = max(crashedEpoch, offer.LeaderEpoch), max(crashedEnd, offer.End)
 		}
 		newer := cmp.Compare(offer.LeaderEpoch, best.LeaderEpoch)
-		if offer.LeaderEpoch < 0 || best.LeaderEpoch < 0 { // retention has deleted all records of one log
+		if offer.LeaderEpoch < 0 || best.LeaderEpoch < 0 || relation(offer, best) == lineage.Prefix {
 			newer = 0
 		}
 		mayDiverge := newer > 0
 		if best.LeaderEpoch < 0 && offer.LeaderEpoch >= 0 && img.Format() >= metadata.Format5 { // earlier offers have no start
 			mayDiverge = offer.LeaderEpoch != crashedEpoch && offer.Start < crashedEnd
+		}
+		switch relation(offer, bestCrashed) {
+		case lineage.Prefix:
+			mayDiverge = offer.End < bestCrashed.End
+		case lineage.Forked:
+			mayDiverge = offer.LeaderEpoch != bestCrashed.LeaderEpoch
 		}
 		if mayDiverge && !crashed && offer.LeaderEpoch < p.LeaderEpoch-1 {
 			continue
@@ -103,6 +121,17 @@ func bestOffer(img Cluster, p metadata.PartitionState) (best metadata.Offer, com
 		if cmp.Or(newer, cmp.Compare(offer.End, best.End)) > 0 {
 			best = offer
 		}
+		if crashed && best == offer {
+			bestCrashed = offer
+		}
 	}
 	return best, crashedEnd >= 0
+}
+
+func relation(a, b metadata.Offer) lineage.Relation {
+	if a.Lineage == "" && b.Lineage == "" || min(a.End, b.End) < 0 {
+		return lineage.NoTerms
+	}
+	_, next := lineage.Compare(lineage.Log{Lineage: a.Lineage, End: a.End}, lineage.Log{Lineage: b.Lineage, End: b.End})
+	return next
 }

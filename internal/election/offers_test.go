@@ -1,0 +1,51 @@
+package election
+
+import (
+	"testing"
+
+	"blumfeld/controller/metadata"
+)
+
+// running is a cluster of this format in which all brokers are active.
+type running int16
+
+func (r running) Format() int16                         { return int16(r) }
+func (running) Broker(id int32) (metadata.Broker, bool) { return metadata.Broker{ID: id}, true }
+func (running) Active(int32) bool                       { return true }
+
+// Replica 0 was the last leader, in epoch 8, and is the only one in Crashed.
+func TestOffersWithTerms(t *testing.T) {
+	type log struct {
+		terms string
+		epoch int32
+		end   int64
+	}
+	for name, tt := range map[string]struct {
+		logs             []log
+		format5, format6 int32
+	}{
+		"a later epoch continues the log": {[]log{{"a/1@0", 1, 5}, {"a/1@0 b/2@5", 2, 9}}, 0, 1},
+		"a later epoch forks":             {[]log{{"a/1@0", 1, 5}, {"a/1@0 b/2@4", 2, 9}}, 0, 0},
+		"the last leader's epoch forks":   {[]log{{"a/1@0", 1, 5}, {"b/8@0", 8, 1}}, 1, 1},
+		"deleted records are continued":   {[]log{{"a/1@0", -1, 5}, {"a/1@0", 1, 9}}, 0, 1},
+		"deleted records keep their rank": {[]log{{"b/2@0", 2, 5}, {"a/1@0", -1, 9}}, 1, 0},
+		"two continuations fork":          {[]log{{"a/1@0", 1, 5}, {"a/1@0", 1, 9}, {"a/1@0 b/2@6", 2, 7}}, 1, 2},
+		"a recovered term says nothing":   {[]log{{"c/1@0?", 1, 5}, {"a/1@0", 1, 9}}, 1, 1},
+	} {
+		for format, want := range map[running]int32{5: tt.format5, 6: tt.format6} {
+			p := metadata.PartitionState{
+				Leader: metadata.NoLeader, LeaderEpoch: 9, Replicas: []int32{0, 1, 2}[:len(tt.logs)], LastKnownELR: []int32{0}, Crashed: []int32{0},
+			}
+			for id, l := range tt.logs {
+				o := metadata.Offer{Replica: int32(id), LeaderEpoch: l.epoch, End: l.end}
+				if err := o.Lineage.UnmarshalText([]byte(l.terms)); err != nil {
+					t.Fatal(err)
+				}
+				p, _ = Offer(format, p, o, 1, func(least int64) int64 { return least })
+			}
+			if p.Leader != want {
+				t.Errorf("%s, format %d: %d leads, want %d", name, format, p.Leader, want)
+			}
+		}
+	}
+}
