@@ -23,7 +23,7 @@ func (s Saved) NeedsSync(next Lineage, log Tail) bool {
 		return false
 	}
 	if s.Lineage == "" {
-		return log.Truncated && log.End > 0
+		return log.Truncated && max(log.End, next.startOf(0)) > 0 // Recover cannot check the records below the first term
 	}
 	if next.continues(s.Lineage) {
 		return false
