@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/internal/lineage"
+	"blumfeld/logstore/internal/manifest"
 	"blumfeld/protocol/batch"
 )
 
@@ -166,6 +167,16 @@ func (l *Log) emptyLineage(start int64) (undo func()) {
 	return func() { l.terms.Store(t) }
 }
 
+// loadEmptyLineage is emptyLineage for a log that is being opened.
+func (l *Log) loadEmptyLineage(start int64) error {
+	if start == 0 {
+		return nil
+	}
+	emptied := lineage.Saved{Lineage: lineage.Log{Lineage: l.dir.record(l.tp).Terms.Lineage, End: start}.Emptied(start, l.dir.newTermID)}
+	l.restoreTerms(emptied)
+	return l.amend(func(r *manifest.Log) { r.Terms = emptied })
+}
+
 // openLineage changes the lineage of a log that copies another.
 func (l *Log) openLineage(next lineage.Lineage) error {
 	t, want := l.terms.Load(), terms{Saved: lineage.Saved{Lineage: next, Open: next != ""}}
@@ -246,7 +257,7 @@ func (l *Log) restoreTerms(s lineage.Saved) {
 
 // recoverLineage ends the load of a log.
 func (l *Log) recoverLineage(f *folder) error {
-	saved, trusted, end := f.Terms, max(f.Flushed, f.Start), l.logEnd.Load()
+	saved, trusted, end := l.dir.record(l.tp).Terms, max(f.Flushed, f.Start), l.logEnd.Load()
 	if saved.Lineage == "" || f.TopicID != l.topicID {
 		// The log is from an earlier format or from another directory, unless a crash has taken its lineage.
 		if lost := !f.clean && (trusted == 0 || l.dir.manifest.lost); !lost || !l.dir.UsesLineages() {

@@ -207,7 +207,7 @@ func (l *Log) create() error {
 // loadEmpty starts a log without segments at the given offset. It lowers the recovery point. Otherwise recovery would
 // trust new records that are not on disk yet.
 func (l *Log) loadEmpty(start int64) error {
-	if err := errors.Join(l.markChanged(), l.lowerToEnd(start), l.exportStart()); err != nil {
+	if err := errors.Join(l.markChanged(), l.loadEmptyLineage(start), l.lowerToEnd(start), l.exportStart()); err != nil {
 		return err
 	}
 	return l.startOver(start, start)
