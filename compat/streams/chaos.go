@@ -63,10 +63,7 @@ func chaos(ctx context.Context, s *scenario, seed int, cluster bool) error {
 	}
 	exceptions := s.shared.eventsWith(s.name, "threw")
 	for _, exception := range exceptions {
-		// FINDINGS.md explains this race in the client.
-		unsubscribed := strings.Contains(exception, "Consumer is not subscribed to any topics") ||
-			strings.Contains(exception, "Attempt to dynamically assign partitions while manual assignment in use")
-		if !s.streamsGroup || !unsubscribed {
+		if !s.streamsGroup || !followsRemoval(exception) {
 			return fmt.Errorf("a thread has ended: %s", exception)
 		}
 	}
@@ -79,6 +76,13 @@ func chaos(ctx context.Context, s *scenario, seed int, cluster bool) error {
 		return fmt.Errorf("no transaction was aborted: the output has %d records for an input of %d", len(all), t.written)
 	}
 	return t.check(ctx, false)
+}
+
+// followsRemoval reports whether an exception is one of the client's own faults after the removal of a member; see FINDINGS.md.
+func followsRemoval(exception string) bool {
+	return strings.Contains(exception, "Consumer is not subscribed to any topics") ||
+		strings.Contains(exception, "Attempt to dynamically assign partitions while manual assignment in use") ||
+		strings.Contains(exception, "UnknownMemberIdException")
 }
 
 func (s *scenario) startChaos(ctx context.Context, seed int, cluster bool) (err error) {

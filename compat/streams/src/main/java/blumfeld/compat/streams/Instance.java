@@ -30,7 +30,7 @@ final class Instance {
         streams = new KafkaStreams(topology, config);
         streams.setStateListener((state, before) -> say("state " + state));
         streams.setUncaughtExceptionHandler(exception -> {
-            say("threw " + exception.toString().replace('\n', ' '));
+            say("threw " + (exception + ", caused by " + exception.getCause()).replace('\n', ' '));
             return StreamThreadExceptionResponse.REPLACE_THREAD;
         });
         streams.setGlobalStateRestoreListener(new Restored());
