@@ -48,12 +48,14 @@ func (c *cluster) deleteRecords(at place, view leaderView) {
 	c.touched(n.process)
 }
 
-// checkGone checks that a replica that may become the leader has no record whose deletion was acknowledged.
+// checkGone checks that a replica that may become the leader has no record whose deletion was acknowledged. If the metadata has the
+// deletion, the replica need not repeat it before it leads.
 func (c *cluster) checkGone(n *node, h *history) {
 	if n.process == nil || !c.mustHave(n, h.at) {
 		return
 	}
-	if p := n.process.partition(h.at); p != nil && p.Log().Offsets().LogStart < h.gone {
+	noted := h.pointer.Start >= h.gone || h.state.Deleted != nil && h.state.Deleted.Below >= h.gone
+	if p := n.process.partition(h.at); p != nil && p.Log().Offsets().LogStart < h.gone && (!noted || p.CheckLeader(h.state.LeaderEpoch) == nil) {
 		c.fail("broker %d may become the leader of %s, but its log starts at offset %d, and the records below offset %d are deleted",
 			n.id, c.name(h.at), p.Log().Offsets().LogStart, h.gone)
 	}

@@ -179,7 +179,7 @@ func (p *process) serve(req kmsg.Request, respond func(kmsg.Response)) {
 		respond(p.body(reply))
 		return
 	}
-	if _, deletes := req.(*kmsg.DeleteRecordsRequest); deletes && p.c.tiering != nil { // it waits for the metadata store
+	if _, deletes := req.(*kmsg.DeleteRecordsRequest); deletes { // it can wait for the metadata store
 		p.await(req, func() { p.start(time.Second, func(ctx context.Context) { respond(reply.Wait(ctx).Response) }) })
 		return
 	}
