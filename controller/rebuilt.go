@@ -104,7 +104,7 @@ func (c *Controller) RaiseHistories(ctx context.Context, claims []Claim) error {
 				if history <= p.History {
 					return
 				}
-				if p.History, p.LeaderEpoch, p.Offers = history, p.LeaderEpoch+1, nil; p.Copy != nil {
+				if p.History, p.LeaderEpoch, p.Offers, p.Deleted = history, p.LeaderEpoch+1, nil, nil; p.Copy != nil {
 					p.Copy.Stop, p.Copy.Uncleared = "", nil // they were about other logs
 				}
 			}})

@@ -168,10 +168,14 @@ func (r *Restore) rewrite(t metadata.Topic, f Logs) (ops []store.Op) {
 		if r.alone || len(p.Replicas) == 0 {
 			p = metadata.PartitionState{Leader: me[0], LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, Replicas: me, ISR: me, Copy: p.Copy}
 		}
+		if p.History != e.History {
+			p.Deleted = nil // it was about other records
+		}
 		if p.History = e.History; i < len(epochs) {
 			p.LeaderEpoch = max(p.LeaderEpoch, epochs[i])
 		}
 		p.LeaderEpoch, p.PartitionEpoch = r.Node.SkipEpoch(max(p.LeaderEpoch, int32(at.Stamp.LeaderEpoch))), p.PartitionEpoch+1
+		p.UncleanEpoch = p.LeaderEpoch
 		ops = append(ops, store.Put(metadata.PartitionKey(t.ID, n), p.Encode()))
 	}
 	if gone > 0 {
