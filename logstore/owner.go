@@ -10,7 +10,7 @@ import (
 // Batches do not name their topic, and the manifest lists a segment only after its flush. So each new segment gets a file whose name
 // has the topic id and the history of its log. A copy of another log over this folder cannot replace that name.
 //
-// A segment without this file is no foreigner: Kafka and older versions write none, and a crash can lose it. Segment 0 needs none, because
+// The lack of this file proves nothing: Kafka and older versions write none, and a crash can lose it. Segment 0 needs none, because
 // each log begins with it.
 const ownerSuffix = ".owner"
 
@@ -58,13 +58,19 @@ func (l *Log) othersSegments(f *folder) (map[int64]bool, error) {
 			if _, err := l.ownerFile(base); err != nil {
 				return nil, err
 			}
-			hadID := l.topicID != [16]byte{} && !l.metaDirty // otherwise nothing tells which claims are the folder's
-			if _, listed := f.entry(base); hadID && !listed && !l.owns(f, base) {
+			if _, listed := f.entry(base); !listed && !l.owns(f, base) {
 				others[base] = true
 			}
 		}
 	}
-	return others, nil
+	if len(others) == 0 {
+		return others, nil
+	}
+	history, err := l.dir.readHistory(l.path)
+	if history == NoHistory || l.metaDirty { // nothing tells which claims are the folder's
+		clear(others)
+	}
+	return others, err
 }
 
 // owns reports whether this log claims a segment. othersSegments must have run.

@@ -127,3 +127,15 @@ func TestOwnerFilesGoWithTheirSegments(t *testing.T) {
 		t.Errorf("the folder has %v, want only the file of segment 4", got)
 	}
 }
+
+func TestDamagedHistoryHidesNoSegment(t *testing.T) {
+	mem := vfs.NewMem(nil)
+	l := openTestLog(t, sure(openSummarizing(t, mem)), sleepConfig())
+	must(t, l.SetHistory(7))
+	fillSegments(l, "own", 2, 2)
+	mem = mem.Clone()
+	must(t, vfs.ReplaceFile(mem, l.file(partitionMetadataFile), fmt.Append(formatPartitionMetadata(l.topicID), historyLine, "x")))
+	if end := openTestLog(t, sure(openSummarizing(t, mem)), sleepConfig()).Offsets().LogEnd; end != 4 {
+		t.Errorf("the log ends at offset %d, want 4", end)
+	}
+}
