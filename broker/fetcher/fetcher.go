@@ -175,7 +175,7 @@ func (f *fetcher) saveStarts(ctx context.Context) {
 	}
 	f.saver.Go(func() {
 		defer f.saving.Store(false)
-		if err := cmp.Or(replica.SaveStarts(unsaved...)...); err != nil {
+		if err := cmp.Or(replica.SaveFollowedStarts(unsaved...)...); err != nil {
 			f.Logger.Debug("cannot save the start of a log yet", "err", err) // the directory reports a full or failed disk
 			backoff.Sleep(ctx, f.Limits.MaxPause)
 		}

@@ -232,7 +232,7 @@ func (s *Session) Request(now time.Time, brokerEpoch int64) (*kmsg.FetchRequest,
 }
 
 // Unsaved returns the replicas for which the last request has an old log start, because the new one is not on disk. The caller passes them
-// to [replica.SaveStarts], and goes on fetching meanwhile.
+// to [replica.SaveFollowedStarts], and goes on fetching meanwhile.
 func (s *Session) Unsaved() []*replica.Partition { return s.unsaved }
 
 // logsChanged reports whether a log may have got a new start or has failed since the last call.

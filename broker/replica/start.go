@@ -81,7 +81,7 @@ const savesAtOnce = 128
 
 // SaveStarts makes the log starts of partitions durable, and returns the error of each. They wait together, so that they share fsyncs.
 func SaveStarts(partitions ...*Partition) []error {
-	errs, exported := saveEach(partitions), make(map[*logstore.Dir]error)
+	errs, exported := SaveFollowedStarts(partitions...), make(map[*logstore.Dir]error)
 	for i, p := range partitions {
 		if d := p.Log().Dir(); errs[i] == nil {
 			if _, done := exported[d]; !done {
@@ -93,7 +93,8 @@ func SaveStarts(partitions ...*Partition) []error {
 	return errs
 }
 
-func saveEach(partitions []*Partition) []error {
+// SaveFollowedStarts is SaveStarts for followers, whose starts also move with retention. Their second copy waits for the next checkpoint.
+func SaveFollowedStarts(partitions ...*Partition) []error {
 	if len(partitions) == 1 {
 		return []error{partitions[0].saveStart()}
 	}

@@ -93,7 +93,7 @@ func (l *link) fetch() {
 		slices.SortFunc(unsaved, func(a, b *replica.Partition) int { return cmp.Compare(a.ID(), b.ID()) })
 		p.after(p.c.latency(), func() {
 			for _, r := range unsaved {
-				replica.SaveStarts(r) // after an error, the session names the replica again
+				replica.SaveFollowedStarts(r) // after an error, the session names the replica again
 			}
 		})
 	}
