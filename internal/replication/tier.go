@@ -17,21 +17,24 @@ func compareWithTier(log Log, t tier.Pointer) (agreed int64, next lineage.Relati
 	return lineage.Compare(log.Lineage(), lineage.Log{Lineage: t.Lineage, End: t.End})
 }
 
-// MayContinue is Continues without a read. The two differ only for an adopted pointer.
+// MayContinue is Continues without a read. It is false if only a read can tell.
 func MayContinue(log Log, t tier.Pointer) bool {
-	continues, _ := continuesTier(log, t)
-	return continues
+	continues, proven := continuesTier(log, t)
+	return continues && proven
 }
 
 // Continues reports whether a log has the last uploaded record, or begins after it.
 func Continues(log Log, t tier.Pointer) (bool, error) {
 	continues, proven := continuesTier(log, t)
-	if !continues || proven || !t.Adopted {
+	if !continues || proven {
 		return continues, nil
 	}
 	last, err := log.Batches(t.End-1, 0)
 	if err != nil || len(last) > 0 {
 		return err == nil && batch.Batch(last).CRC() == t.LastCRC, err
+	}
+	if !t.Adopted { // nothing hints at a fork, so damage must not keep the partition offline
+		return true, nil
 	}
 	if end, err := log.EndOfBatches(log.Offsets().LogEnd); err != nil || end < t.End {
 		return false, err
@@ -48,7 +51,7 @@ func continuesTier(log Log, t tier.Pointer) (continues, proven bool) {
 		return agreed == t.End, true
 	}
 	epoch, _ := log.EpochAt(t.End - 1)
-	return at.LogEnd >= t.End && epoch == t.LastEpoch, false
+	return at.LogEnd >= t.End && epoch == t.LastEpoch, t.Lineage == "" && !t.Adopted // format 5 trusts the epoch
 }
 
 // Yield replaces a log that does not continue the tier by an empty one that does. The records that the bucket may lack become a stray.
