@@ -235,6 +235,8 @@ var allowed = map[string][]string{
 	"compat/console/cluster": {"integration/process"}, // it starts the brokers for the tests in a browser
 
 	// sim runs several brokers in one goroutine. So it connects the parts of a broker itself, like the package broker.
+	"integration/search": {},
+
 	"integration/sim": {"internal/lineage", "internal/replication", "internal/bucket", "internal/bucket/buckettest", "internal/tier", "internal/tier/catalog", "internal/tier/identity", "internal/tier/uploader", "internal/tier/reader", "broker/api", "broker/balance", "broker/cluster/member", "broker/config", "broker/fetcher", "broker/inventory", "broker/replica", "broker/throttle", "controller", "controller/liveness", "controller/metadata", "controller/store", "internal/status/degraded", "logstore", "logstore/vfs", "protocol", "protocol/batch"},
 
 	// kafkatest runs a broker inside the tests of Blumfeld's users. So it configures the package broker, like cli.
@@ -300,6 +302,8 @@ var everywhere = []string{"internal/lib/background", "internal/lib/backoff", "in
 
 // allowedInTests lists additional packages that test files may import.
 var allowedInTests = map[string][]string{
+	"integration/search": {"broker/replica/isr", "controller/metadata", "internal/election", "internal/lineage", "internal/replication", "internal/tier", "logstore", "logstore/epoch", "protocol/batch"},
+
 	"internal/tier/reader":   {"controller", "controller/metadata", "controller/store", "internal/tier/uploader", "logstore/vfs"},
 	"internal/tier/catalog":  {"controller/store"},
 	"internal/tier/identity": {"controller/store"},
