@@ -234,9 +234,9 @@ var allowed = map[string][]string{
 
 	"compat/console/cluster": {"integration/process"}, // it starts the brokers for the tests in a browser
 
-	// sim runs several brokers in one goroutine. So it connects the parts of a broker itself, like the package broker.
 	"integration/search": {},
 
+	// sim runs several brokers in one goroutine. So it connects the parts of a broker itself, like the package broker.
 	"integration/sim": {"internal/lineage", "internal/replication", "internal/bucket", "internal/bucket/buckettest", "internal/tier", "internal/tier/catalog", "internal/tier/identity", "internal/tier/uploader", "internal/tier/reader", "broker/api", "broker/balance", "broker/cluster/member", "broker/config", "broker/fetcher", "broker/inventory", "broker/replica", "broker/throttle", "controller", "controller/liveness", "controller/metadata", "controller/store", "internal/status/degraded", "logstore", "logstore/vfs", "protocol", "protocol/batch"},
 
 	// kafkatest runs a broker inside the tests of Blumfeld's users. So it configures the package broker, like cli.

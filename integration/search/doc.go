@@ -22,8 +22,8 @@
 //
 //   - Metadata that has gone back is noticed at the start of each broker that has seen a later change. Otherwise nothing shows that a
 //     record was acknowledged.
-//   - Records without terms have the guesses of format 5, also after the format has risen. These miss a fork behind an equal last batch or
-//     below the leader's log start.
+//   - Records without terms have the guesses of format 5, also after the format has risen. These miss a fork behind an equal last batch,
+//     below a log start, or among truncated records that a power failure has given back to the next leader.
 //   - A log with a recovered term continues the bucket if its batch at the bucket's end has the same epoch and checksum. A leader must
 //     decide this while the bucket is down. To be wrong, it needs a repeated epoch, a lost lineage and a retried batch together.
 //   - Between a rollback and the adoption of the bucket, a leader can know of no upload. Then it sends no producers to an empty follower.

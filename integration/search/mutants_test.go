@@ -42,6 +42,7 @@ func TestMutants(t *testing.T) {
 		{"a stray after each election", "failover", cheap, byTerm, "if f.predatesUnclean(from) {", "if true {"},
 		{"the tier trusts an epoch", "tier-rollback", uploaded, "internal/replication/tier.go", `t.Lineage == "" && !t.Adopted`, "!t.Adopted"},
 		{"no sync", "rollback-crash", terms, saved, "!s.Open && !log.Truncated ||", "true ||"},
+		{"no sync below the first term", "rise", terms, saved, "max(log.End, next.startOf(0))", "log.End"},
 		{"recovery ignores epochs", "crash", terms, saved, " || upTo.Last().Epoch != r.Epoch", ""},
 	} {
 		t.Run(m.name, func(t *testing.T) {
