@@ -108,12 +108,13 @@ scale-cluster: ## kill and restart three nodes with PARTITIONS=10000 under load,
 update: ## update running nodes from the released version; needs git and a full clone
 	go test -tags history ./compat/promises -count=1 -timeout 30m -v -run '^TestUpdate$$' -seed $(SEED)
 
-torture: update ## run long tests with random faults; SEEDS=10000 is the number of simulated clusters, of faulty sources of mirrors and of interrupted moves, HISTORIES=10m is how long the test of logstore runs, ROUNDS=50 is the number of kills in each test of real brokers, OPERATORS=300 is the number of operator histories, TXNS=30m is how long the test of transactions runs; SEED=n repeats the random choices of seed n
+torture: update ## run long tests with random faults; SEEDS=10000 is the number of simulated clusters, of forked logs, of faulty sources of mirrors and of interrupted moves, HISTORIES=10m is how long the test of logstore runs, ROUNDS=50 is the number of kills in each test of real brokers, OPERATORS=300 is the number of operator histories, TXNS=30m is how long the test of transactions runs; SEED=n repeats the random choices of seed n
 	GOGC=300 go test ./integration/search -count=1 -timeout 90m -v -large
 	go test -tags system ./integration/sim -count=1 -timeout 90m -v -run '^Test(Tiered)?Cluster$$' -seeds $(SEEDS) -seed $(SEED)
 	go test -tags system ./logstore -count=1 -timeout 90m -v -run '^(TestHistories|TestCleanSurvives)$$' -for $(HISTORIES) -seed $(SEED)
 	go test ./internal/mirror/copier -count=1 -timeout 90m -run '^TestFaultySource$$' -seeds $(SEEDS) -seed $(SEED)
 	go test ./broker/replica -count=1 -timeout 90m -run '^TestMoveCrash$$' -moves $(SEEDS) -moveseed $(SEED)
+	go test ./broker/replica -count=1 -timeout 90m -run '^TestForkedHistories$$' -forks $(SEEDS) -forkseed $(SEED)
 	go test ./controller -count=1 -timeout 90m -run '^TestClusterChaos$$' -chaos.seeds $(SEEDS) -chaos.seed $(SEED)
 	go test -tags system ./integration/node -count=1 -timeout 90m -v -run '^TestKilled' -rounds $(ROUNDS) -seed $(SEED)
 	go test -race -tags system ./controller/etcd/... ./integration/node -count=1 -timeout 90m

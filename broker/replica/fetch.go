@@ -71,7 +71,7 @@ func (p *Partition) Fetch(f FetchParams) (FetchResult, error) {
 		if r.Offsets.LogStart > 0 {
 			r.Offsets.LogStart = p.Start(r.Offsets.LogStart)
 		}
-	} else if f.Offset < r.Offsets.LogStart && errors.Is(err, kerr.OffsetOutOfRange) && p.Tier().HasRecords() {
+	} else if f.Offset < r.Offsets.LogStart && errors.Is(err, kerr.OffsetOutOfRange) && p.mayHaveUploads() {
 		return p.movedToTier(&f, r)
 	}
 	return r, err

@@ -96,6 +96,9 @@ func (p *Partition) yieldLog(t tier.Pointer) error {
 // maxProducersBytes is Kafka's default of replica.fetch.max.bytes, and has room for thousands of producers.
 const maxProducersBytes = 1 << 20
 
+// mayHaveUploads reports whether the bucket can have records below the local start. Metadata that has gone back may know of none.
+func (p *Partition) mayHaveUploads() bool { return p.Log().Config().Tiered || p.Tier().HasRecords() }
+
 // movedToTier answers a follower that is below the local start. In the place of records it gets the producers at this start, so it needs no bucket.
 func (p *Partition) movedToTier(f *FetchParams, r FetchResult) (FetchResult, error) {
 	snapshot, err := p.Log().ProducersAt(r.Offsets.LogStart)

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
@@ -50,5 +52,19 @@ func TestLateLeaderKeepsItsLog(t *testing.T) {
 	apply(t, p, state(self, 3, self, 2))
 	if at := p.Log().Offsets(); at.LogStart != 5 || p.CheckLeader(3) != nil {
 		t.Errorf("the current leader has %+v and answers %v, want it to serve from offset 5", at, p.CheckLeader(3))
+	}
+}
+
+// After a rollback the metadata can lack the pointer, although the bucket has the records below the local start.
+func TestProducersWithoutPointer(t *testing.T) {
+	cfg := logstore.DefaultConfig()
+	cfg.Tiered = true
+	p := testPartition(t, cfg, self)
+	_, err := p.Append(oneRecord(), 1, Verification{})
+	succeed(t, err)
+	_, err = p.DeleteRecordsBefore(1)
+	succeed(t, err)
+	if r, err := p.Fetch(FetchParams{ReplicaID: 2, LastFetchedEpoch: -1, AtLeastOne: true}); err != kerr.OffsetMovedToTieredStorage || r.Slice.Len() == 0 {
+		t.Errorf("an empty follower gets %v and %d bytes, want the producers", err, r.Slice.Len())
 	}
 }

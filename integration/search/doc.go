@@ -26,7 +26,6 @@
 //     below a log start, or among truncated records that a power failure has given back to the next leader.
 //   - A log with a recovered term continues the bucket if its batch at the bucket's end has the same epoch and checksum. A leader must
 //     decide this while the bucket is down. To be wrong, it needs a repeated epoch, a lost lineage and a retried batch together.
-//   - Between a rollback and the adoption of the bucket, a leader can know of no upload. Then it sends no producers to an empty follower.
 //
 // The model has one segment, one record in a batch, and at most four offsets. It fences a broker and commits an ISR at once. It has no
 // compaction, transactions, mirrors, reassignments or full disks; integration/sim and the tests of logstore have those.

@@ -127,7 +127,7 @@ func (w *world) ask(id int32, batches int) {
 		recordsEnd = asked.Offset + int64(len(a.Records)/batch.HeaderSize)
 	}
 	a.Leader, a.OutOfRange = leader.Lineage(asked, recordsEnd), errors.Is(err, kerr.OffsetOutOfRange)
-	if a.OutOfRange && asked.Offset < from.start && from.view.pointer.HasRecords() {
+	if a.OutOfRange && asked.Offset < from.start && w.has(tiered) {
 		a.Producers = from.encode(0, from.start)
 	}
 	n.inFlight = &exchange{asked, a}

@@ -148,7 +148,7 @@ func largeScopes() []scope {
 		{name: "tier-rollbacks", format: 6, replicas: 2, minInsync: 1, budget: budget{writes: 4, changes: 3, uploads: 2, faults: 1},
 			features: tiered | rollback | retries, after: epochRepeats},
 		{name: "tier-rollback-deletion", format: 6, replicas: 2, minInsync: 1, budget: budget{writes: 4, changes: 2, deletions: 1, uploads: 2, faults: 1},
-			features: tiered | rollback | retries, without: []law{producers}, after: epochRepeats},
+			features: tiered | rollback | retries, after: epochRepeats},
 		{name: "rise-crashes", format: 5, replicas: 2, minInsync: 1, budget: budget{writes: 2, changes: 1, faults: 2},
 			features: formatRise | kill | power | lostManifest, lazy: []int32{0}},
 		{name: "rise-late", format: 5, replicas: 2, minInsync: 1, budget: budget{writes: 2, changes: 2, faults: 1},
