@@ -42,7 +42,7 @@ type placed struct {
 }
 
 func (w *world) breaks(l law, format string, args ...any) {
-	if w.finding == nil && !slices.Contains(w.without, l) {
+	if w.finding == nil {
 		w.finding = &finding{law: l, what: fmt.Sprintf(format, args...)}
 	}
 }

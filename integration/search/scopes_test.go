@@ -16,7 +16,6 @@ type scope struct {
 	after    string // the steps with which each history begins, separated by "; "
 	features feature
 	lazy     []int32 // the others flush and save after each step, so they have no power failures
-	without  []law   // see the limits in the package doc
 }
 
 // budget says how often a history can have these steps. `changes` are clean elections, stops, and replicas that leave the ISR.
