@@ -222,6 +222,7 @@ func TestTimeoutAfterChange(t *testing.T) {
 		"many new coordinators":         {coordinators: 15, left: 5 * time.Second},
 		"the timeout ends during a gap": {coordinators: 1, pause: 2 * time.Minute},
 		"the new clock is behind":       {coordinators: 1, clock: -time.Hour, left: 59 * time.Second},
+		"the new clock is ahead":        {coordinators: 1, clock: time.Hour, left: 59 * time.Second},
 		"the clock is set back":         {clock: -time.Hour, left: 20 * time.Second},
 		"the clock jumps ahead":         {clock: time.Hour, left: 20 * time.Second},
 	} {

@@ -20,7 +20,7 @@
 // As in Kafka, the leader of a partition of __transaction_state coordinates the transactional ids of this partition.
 // [Coordinator.Lead] sets the partitions that this process leads. For new partitions, the Coordinator reads the ids from the store,
 // and completes the transactions whose commit or abort was already decided. The timeout of an open transaction counts from its
-// stored start, but ends at most one timeout from now. The topic __transaction_state stays empty, because the store has the state.
+// stored start, or from now if that start is implausible. The topic __transaction_state stays empty, because the store has the state.
 //
 // # States
 //

@@ -114,10 +114,18 @@ func restore(id string, env environment, meta *metadata) *machine {
 	return &machine{id: id, env: env, meta: *meta}
 }
 
+// maxOverdueMs is more than a change of the coordinator or a restart takes.
+const maxOverdueMs = 5 * 60_000
+
 // resume continues a transaction whose commit or abort was already decided. The timeout of an open transaction counts from
-// its stored start. If the clock of the previous coordinator was ahead, this start can be in the future. Then the timeout counts from now.
+// its stored start, so that a series of new coordinators cannot keep it open.
+//
+// Deviation: a start in the future or a timeout that is long over can mean that the wall clocks differ. Then the timeout counts from now.
 func (m *machine) resume(now int64) []effect {
-	m.openSince = min(m.meta.start, now)
+	m.openSince = m.meta.start
+	if age := now - m.meta.start; age < 0 || age > int64(m.meta.timeoutMs)+maxOverdueMs {
+		m.openSince = now
+	}
 	if m.meta.state.preparing() {
 		return m.startMarkers(now)
 	}
