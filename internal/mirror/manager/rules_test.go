@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/config"
+	"blumfeld/controller/metadata"
 	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/lib/clocktest"
 	"blumfeld/internal/mirror"
@@ -155,5 +156,14 @@ func TestReportKeepsItsAgesBetweenClocks(t *testing.T) {
 	}
 	if sent.Now = (time.Time{}); sent.at(now).Polled.At != heardAt {
 		t.Error("the report of an older version has changed")
+	}
+}
+
+func TestTimeFromTheFutureHidesNoSilentLeader(t *testing.T) {
+	for _, uncleared := range [][]int32{nil, {1}} {
+		c := &metadata.Copy{Phase: metadata.Copying, Uncleared: uncleared, FreshAt: time.Now().Add(5 * time.Hour).UnixMilli()}
+		if p := new(Job).partitionStatus(Place{}, &metadata.PartitionState{Leader: 1, Copy: c}, nil, heard{}); p.State != mirror.Troubled {
+			t.Errorf("with the uncleared replicas %v, the partition is %s", uncleared, p.State)
+		}
 	}
 }

@@ -196,6 +196,7 @@ func (j *Job) partitionStatus(at Place, state *metadata.PartitionState, progress
 	} else if p.End >= 0 && p.SourceEnd >= 0 {
 		p.Lag = max(p.SourceEnd-max(p.End, p.Reached), 0)
 	}
+	age := time.Since(time.UnixMilli(c.FreshAt)).Abs() // a time from a clock that was ahead must not hide trouble for hours
 	switch {
 	case !c.ReadOnly():
 		p.State = mirror.Promoted
@@ -209,9 +210,9 @@ func (j *Job) partitionStatus(at Place, state *metadata.PartitionState, progress
 		p.State = mirror.Paused
 	case state.Leader == metadata.NoLeader:
 		p.State, p.Trouble = mirror.Troubled, "it has no leader here"
-	case c.Awaits(state.Leader) && time.Since(time.UnixMilli(c.FreshAt)) < rarely: // many logs take a while to open, or to set aside
+	case c.Awaits(state.Leader) && age < rarely: // many logs take a while to open, or to set aside
 		p.State = mirror.Copying
-	case !answered && time.Since(time.UnixMilli(c.FreshAt)) > grace:
+	case !answered && age > grace:
 		p.State, p.Trouble = mirror.Troubled, fmt.Sprintf("its leader, broker %d, has not reported on it", state.Leader)
 	case p.Trouble != "" && time.Since(p.TroubleSince) > grace:
 		p.State = mirror.Troubled
