@@ -98,7 +98,7 @@ func (s *strayCommand) ask(ctx context.Context, a *admin.Client, broker int32, q
 		err = call.Errorf(call.Failed, "broker %d cannot read stray folders: it is Apache Kafka or an older Blumfeld", broker).
 			Try("Update it, or read the files on its disk with kafka-dump-log.sh.")
 	case page.Denied:
-		err = fmt.Errorf("this needs Read on the topic of the stray: %w", kerr.TopicAuthorizationFailed)
+		err = fmt.Errorf("this needs Read on the topic of the stray, and Alter on the cluster if only the beginning of its name is known: %w", kerr.TopicAuthorizationFailed)
 	case page.Missing && strings.HasPrefix(q.Folder, "/") && !strings.Contains(q.Folder, "-stray"):
 		err = call.Errorf(call.Failed, "this command reads only strays on disks, and none in the bucket").
 			Try("Download the objects that end in .log, and read them with kafka-dump-log.sh.")

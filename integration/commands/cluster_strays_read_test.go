@@ -17,7 +17,7 @@ import (
 const strayFolder = "orders-1.5f1c-stray"
 
 // plantStray gives broker 1 a stray with the offsets from 10 on. Each builder has one record.
-func (c *target) plantStray(rest string, builders ...*batch.Builder) {
+func (c *target) plantStray(folder, rest string, builders ...*batch.Builder) {
 	var segment []byte
 	for i, builder := range builders {
 		b := builder.Build()
@@ -25,7 +25,7 @@ func (c *target) plantStray(rest string, builders ...*batch.Builder) {
 		segment = append(segment, b...)
 	}
 	disk, dir := c.nodes.Dir(0)
-	dir = path.Join(dir, strayFolder)
+	dir = path.Join(dir, folder)
 	c.nodes.Check(errors.Join(disk.MkdirAll(dir), vfs.ReplaceFile(disk, fmt.Sprintf("%s/%020d.log", dir, 10), append(segment, rest...))))
 }
 
@@ -50,8 +50,8 @@ func TestReadStray(t *testing.T) {
 			return inTransaction(batch.NewBuilder().Add(batch.Record{Key: []byte{0, 0, 0, byte(kind)}}), true)
 		}
 		tombstone := batch.NewBuilder().Add(batch.Record{Timestamp: 5000, Key: []byte("k"), Headers: batch.NewHeaders(batch.Header{Key: "h", Value: []byte("v")})})
-		tombstone.Codec = batch.Zstd
-		c.plantStray("", tombstone, strayRecord(""), inTransaction(strayRecord("aborted"), false), end(batch.Abort),
+		tombstone.Codec = batch.Gzip // a pooled zstd decoder has a channel, which must not pass to another bubble
+		c.plantStray(strayFolder, "", tombstone, strayRecord(""), inTransaction(strayRecord("aborted"), false), end(batch.Abort),
 			inTransaction(strayRecord("committed"), false), end(batch.Commit), inTransaction(strayRecord("open"), false))
 
 		c.do("cluster strays").want(0, `stray .* 10 to 16$`, read)
@@ -76,7 +76,7 @@ func TestReadStray(t *testing.T) {
 		c.do("cluster strays read 1 /cluster/topics/id/0/").want(call.Failed, `bucket`)
 
 		large := strayRecord(strings.Repeat("x", 900_000))
-		c.plantStray("torn", large, large, large, large, large, strayRecord("last")) // more than a page
+		c.plantStray(strayFolder, "torn", large, large, large, large, large, strayRecord("last")) // more than a page
 		c.do("topic create saved --partitions 1").want(0)
 		c.do(read+" --to saved").want(call.Failed, `Wrote 6 records`, `4 B of the folder cannot be read`)
 		prints("consume saved --exit -f %S,", strings.Repeat("900000,", 5)+"4,")
@@ -85,7 +85,7 @@ func TestReadStray(t *testing.T) {
 
 func TestReadStrayNeedsRead(t *testing.T) {
 	eachGuarded(t, func(t *testing.T, c guarded) {
-		c.plantStray("", strayRecord("apple"))
+		c.plantStray(strayFolder, "", strayRecord("apple"))
 		c.runAs(pipes("secret"), "user", "create", "ann").want(0)
 		read := "cluster strays read 1 " + strayFolder + " --command-config " + c.login("ann", "secret")
 		c.do(read).want(call.Denied)
@@ -95,5 +95,14 @@ func TestReadStrayNeedsRead(t *testing.T) {
 		c.do("acl add ann read topic:orders").want(0)
 		c.do(read).want(0, `^apple$`)
 		c.do(read + " --to other").want(call.Denied)
+
+		beginning := strings.Repeat("x", 214) // of a topic's name
+		shortened := fmt.Sprintf("%s-1.%032d-stray", beginning, 0)
+		c.plantStray(shortened, "", strayRecord("pear"))
+		read = strings.Replace(read, strayFolder, shortened, 1)
+		c.do("acl add ann read topic:" + beginning).want(0)
+		c.do(read).want(call.Denied)
+		c.do("acl add ann alter cluster").want(0)
+		c.do(read).want(0, `^pear$`)
 	})
 }

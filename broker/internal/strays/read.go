@@ -21,7 +21,8 @@ func (m *Manager) read(_ context.Context, c rpc.Call, rights rpc.Rights) (_ any,
 		return rpc.StrayPage{Missing: true}, nil, err
 	}
 	s := found[0]
-	if rights.Check(acl.Read, acl.Topic(s.Topic)) != nil {
+	// Without the whole name the ACLs of the topic are unknown, so the stray is only for those who may change all ACLs.
+	if rights.Check(acl.Read, acl.Topic(s.Topic)) != nil || s.shortened && rights.Check(acl.Alter, acl.Cluster()) != nil {
 		return rpc.StrayPage{Denied: true}, nil, nil
 	}
 	page, err := s.dir.ReadStray(s.Stray, logstore.StrayPosition(q.At), maxBytes, func(b batch.Batch) {

@@ -33,7 +33,8 @@ func (m *Manager) Operations() map[rpc.Op]rpc.Handler {
 
 type stray struct {
 	logstore.Stray
-	dir *logstore.Dir
+	dir       *logstore.Dir
+	shortened bool // Topic may be only the beginning of the name
 }
 
 // find returns the strays with these folders, or all.
@@ -44,13 +45,15 @@ func (m *Manager) find(folders ...string) (all []stray, _ error) {
 		if err != nil && d.Offline() == nil {
 			return nil, err
 		}
+		_, longest := d.Names()
 		for _, s := range found {
+			shortened := len(s.Folder) >= longest
 			if image != nil {
 				if t, ok := image.TopicByID(s.TopicID); ok { // rights need the whole name
-					s.Topic = t.Name
+					s.Topic, shortened = t.Name, false
 				}
 			}
-			all = append(all, stray{s, d})
+			all = append(all, stray{s, d, shortened})
 		}
 	}
 	return all, nil
