@@ -76,32 +76,12 @@ func (s *Spread) Plan(batch bool) []Move {
 // LackRoom returns the brokers whose full disks have stopped the drains, or with `balance` also the balance. It returns none while a replica
 // can still move.
 func (s *Spread) LackRoom(balance bool) (brokers []int32) {
-	c := s.cluster(s.Draining)
-	c.Spread, c.Batch = balance, true
-	var largest int64
-	for _, l := range c.Loads {
-		largest = max(largest, l.Bytes)
-	}
-	for _, h := range c.Hosts {
-		if h.Role == placement.Open && h.Room.Largest <= largest {
-			brokers = append(brokers, h.ID)
-		}
-	}
-	targets := func() (ids []int32) {
-		plan, _ := placement.Balance(c)
-		for _, m := range s.moves(c, plan) {
-			ids = append(ids, m.adding()...)
-		}
-		return ids
-	}
-	if len(brokers) == 0 || len(s.Running) > 0 || len(targets()) > 0 {
+	if len(s.Running) > 0 {
 		return nil
 	}
-	for i := range c.Hosts {
-		c.Hosts[i].Room = placement.RoomOn([]placement.Disk{{Total: -1, Free: -1}})
-	}
-	wanted := targets()
-	return slices.DeleteFunc(brokers, func(id int32) bool { return !slices.Contains(wanted, id) })
+	c := s.cluster(s.Draining)
+	c.Spread, c.Batch = balance, true
+	return placement.LackRoom(c)
 }
 
 // cluster returns the input of the planner.

@@ -20,6 +20,7 @@ import (
 func (n *node) collector(s *server.Server, b *metrics.Broker) *metrics.Collector {
 	return &metrics.Collector{
 		NodeID: settings.NodeID(n.Values), Server: s, Controller: n.controller, Doors: n.doors, Expiries: n.expiries, NodeCertificate: n.nodeCertificate, Broker: b,
+		NoRoom: n.noRoom.Load,
 	}
 }
 

@@ -54,6 +54,7 @@ type node struct {
 	lobby        *server.Lobby     // nil on a single node
 	self         *selfcheck.Broker // nil if the node is only a controller
 	faults       *injector.Set     // nil unless the start has allowed faults
+	noRoom       atomic.Int64      // from the balancer, for the metrics
 	links        *links
 	tap          trace.Tap
 	configured   config.Listeners
@@ -158,7 +159,7 @@ func (n *node) listen(ctx context.Context) (err error) {
 		Doors: n.doors, Certificates: n.certificates.Sources, CheckTLS: n.certificates.Check, Image: n.image,
 		Values: n.Values, Network: n.Network, Ready: n.checkReady, Logger: n.Logger,
 		OpenStore: n.OpenStore, OpenVoter: n.notingVote(n.withControllerMetrics()), LearnVoters: n.LearnVoters, OpenRemote: n.OpenRemote,
-		HasVoter: n.HasVoter, DiscardVoter: n.DiscardVoter,
+		HasVoter: n.HasVoter, DiscardVoter: n.DiscardVoter, NoRoom: n.noRoom.Store,
 	}
 	if o.Values, err = cluster.LearnVoters(ctx, o); err != nil {
 		return err

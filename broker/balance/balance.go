@@ -45,6 +45,8 @@ type Options struct {
 	Describe   Describe
 	Now        func() time.Time // nil: time.Now
 	Logger     *slog.Logger
+	// NoRoom is told after each step how many brokers lack the room for a balance or a drain. It can be nil.
+	NoRoom func(brokers int64)
 }
 
 // Balancer works for one term of the active controller, in one goroutine.
@@ -64,11 +66,15 @@ func New(o Options) *Balancer {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
+	if o.NoRoom == nil {
+		o.NoRoom = func(int64) {}
+	}
 	return &Balancer{Options: o}
 }
 
 // Run works until ctx ends.
 func (b *Balancer) Run(ctx context.Context) {
+	defer b.NoRoom(0)
 	for backoff.Sleep(ctx, shortPause) {
 		changed := b.Controller.Changed()
 		step, cancel := context.WithTimeout(ctx, stepTimeout)
@@ -103,6 +109,7 @@ func (b *Balancer) Step(ctx context.Context) (pause time.Duration, err error) {
 
 func (b *Balancer) move(ctx context.Context) (pause time.Duration, err error) {
 	v := b.look()
+	defer func() { b.NoRoom(int64(len(b.sizes.full))) }()
 	if v.img.Format() < metadata.Format4 || !v.Automatic && len(v.draining) == 0 && len(v.own) == 0 {
 		b.sizes = sizes{}
 		return idlePause, nil
@@ -127,7 +134,10 @@ func (b *Balancer) move(ctx context.Context) (pause time.Duration, err error) {
 		b.Logger.Info("the cluster moves replicas or leaders", "partitions", len(moves))
 		return time.Second, b.Controller.StartMoves(ctx, moves)
 	}
-	return v.pause(), b.finish(ctx, v)
+	if pause = v.pause(); len(b.sizes.full) > 0 {
+		pause = min(pause, waitingPause)
+	}
+	return pause, b.finish(ctx, v)
 }
 
 // decide returns the next moves. Those that cannot wait begin beside the others, so that no batch for balance delays a repair.

@@ -80,11 +80,12 @@ type sizes struct {
 	err     error          // why a broker is missing
 	logs    map[place]size // of the longest replica
 	brokers map[int32]disks
+	full    []int32 // see placement.LackRoom
 }
 
 func (s *sizes) due(v *view) bool {
 	age := v.now.Sub(s.at)
-	return s.logs == nil || s.at.Before(v.changed) || age < 0 || age >= idlePause || age >= waitingPause && (v.waits() || !s.complete(v))
+	return s.logs == nil || s.at.Before(v.changed) || age < 0 || age >= idlePause || age >= waitingPause && (v.waits() || !s.complete(v) || len(s.full) > 0)
 }
 
 // complete reports whether all active brokers have answered.
@@ -118,6 +119,9 @@ func (s *sizes) measure(ctx context.Context, ask Describe, v *view) {
 	}
 	for p, now := range s.logs {
 		s.logs[p] = size{now.now, max(now.now, int64(float64(old[p].peak)*fade))}
+	}
+	if !v.moving && !v.awaited && s.complete(v) {
+		s.full = placement.LackRoom(v.cluster(s, v.Automatic))
 	}
 }
 

@@ -37,6 +37,7 @@ type Options struct {
 	// CheckTLS returns an error if the node cannot use the stores of a dynamic configuration.
 	CheckTLS func(config.Values) error
 	Doors    door.Doors
+	NoRoom   func(brokers int64) // see balance.Options
 	// Image returns the newest metadata, or nil while the node has none.
 	Image func() *metadata.Image
 	Join  JoinOptions // only for a node without a list of voters

@@ -120,5 +120,5 @@ func lead(ctx context.Context, voter Voter, c *controller.Controller, moves bala
 
 // moves returns what the automatic moves of replicas need.
 func (n *node) moves() balance.Options {
-	return balance.Options{Values: n.opts.Values, Controller: n.controller, Describe: balance.DescribeOver(n.Peers()), Logger: n.opts.Logger}
+	return balance.Options{Values: n.opts.Values, Controller: n.controller, Describe: balance.DescribeOver(n.Peers()), Logger: n.opts.Logger, NoRoom: n.opts.NoRoom}
 }

@@ -36,6 +36,8 @@ type Collector struct {
 	Server     *server.Server
 	Controller *controller.Controller
 	Doors      door.Doors
+	// NoRoom returns how many brokers lack the room for a balance or a drain. Only the active controller knows them. It can be nil.
+	NoRoom func() int64
 	// Expiries returns when the certificates of the node expire, by the name of their listener.
 	Expiries func() map[string]time.Time
 	// NodeCertificate returns the certificate with which the node proves that it is a member of a joined cluster, or nil.

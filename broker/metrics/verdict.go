@@ -28,12 +28,16 @@ func (s *snapshot) judge() status.Verdict {
 }
 
 func problems(s *snapshot, out series) {
-	if s.Broker == nil || s.Facts == nil {
-		return
-	}
 	counts := make(map[string]int64)
-	for _, p := range s.judge().Problems {
-		counts[p.Kind] += int64(len(p.Subjects))
+	if s.Broker != nil && s.Facts != nil {
+		for _, p := range s.judge().Problems {
+			counts[p.Kind] += int64(len(p.Subjects))
+		}
+	}
+	if s.NoRoom != nil {
+		if n := s.NoRoom(); n > 0 {
+			counts["no_room"] = n
+		}
 	}
 	for kind, n := range counts {
 		out.add(n, kind)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -60,8 +61,14 @@ func TestClusterBalanceWithoutRoom(t *testing.T) {
 		c.cluster("balance --yes").want(0, `broker 3 has no room`)
 		c.cluster("config set blumfeld.balance.enable=true").want(0)
 		c.awaitCluster("status", 5, `no room .*: broker 3`)
+		alarms := func(broker string) bool {
+			return strings.Contains(c.page(broker, "/metrics"), `blumfeld_cluster_problems{kind="no_room"} 1`)
+		}
+		wait.Until(t, "the metric has the problem", func() bool { return slices.ContainsFunc(c.brokers, alarms) })
 		disk.(*vfs.Mem).SetCapacity(0)
 		c.awaitCluster("status", 0, `^3 .* up `)
+		wait.Pass(30 * time.Second) // until the controller looks at the disks again
+		wait.Until(t, "the metric is well", func() bool { return !slices.ContainsFunc(c.brokers, alarms) })
 	})
 }
 
