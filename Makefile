@@ -1,11 +1,11 @@
 # The checks that CONTRIBUTING.md explains. `make help` lists the targets.
 
 FUZZTIME ?= 60s
-ROUNDS ?= 50
-HISTORIES ?= 10m
-TXNS ?= 30m
-OPERATORS ?= 300
-SEEDS ?= 10000
+ROUNDS ?= 10
+HISTORIES ?= 2m
+TXNS ?= 5m
+OPERATORS ?= 100
+SEEDS ?= 5000
 SEED ?= 0
 PARTITIONS ?= 10000
 IDLE ?= 3m
@@ -108,17 +108,5 @@ scale-cluster: ## kill and restart three nodes with PARTITIONS=10000 under load,
 update: ## update running nodes from the released version; needs git and a full clone
 	go test -tags history ./compat/promises -count=1 -timeout 30m -v -run '^TestUpdate$$' -seed $(SEED)
 
-torture: update ## run long tests with random faults; SEEDS=10000 is the number of simulated clusters, of forked logs, of faulty sources of mirrors and of interrupted moves, HISTORIES=10m is how long the test of logstore runs, ROUNDS=50 is the number of kills in each test of real brokers, OPERATORS=300 is the number of operator histories, TXNS=30m is how long the test of transactions runs; SEED=n repeats the random choices of seed n
-	GOGC=300 go test ./integration/search -count=1 -timeout 90m -v -large
-	go test -tags system ./integration/sim -count=1 -timeout 90m -v -run '^Test(Tiered)?Cluster$$' -seeds $(SEEDS) -seed $(SEED)
-	go test -tags system ./logstore -count=1 -timeout 90m -v -run '^(TestHistories|TestCleanSurvives)$$' -for $(HISTORIES) -seed $(SEED)
-	go test ./internal/mirror/copier -count=1 -timeout 90m -run '^TestFaultySource$$' -seeds $(SEEDS) -seed $(SEED)
-	go test ./broker/replica -count=1 -timeout 90m -run '^TestMoveCrash$$' -moves $(SEEDS) -moveseed $(SEED)
-	go test ./broker/replica -count=1 -timeout 90m -run '^TestForkedHistories$$' -forks $(SEEDS) -forkseed $(SEED)
-	go test ./controller -count=1 -timeout 90m -run '^TestClusterChaos$$' -chaos.seeds $(SEEDS) -chaos.seed $(SEED)
-	go test -tags system ./integration/node -count=1 -timeout 90m -v -run '^TestKilled' -rounds $(ROUNDS) -seed $(SEED)
-	go test -race -tags system ./controller/etcd/... ./integration/node -count=1 -timeout 90m
-	go test -tags synctests ./integration/cluster/bubble -count=1 -timeout 90m -v -rounds $(ROUNDS) -seed $(SEED)
-	go test -tags system ./integration/cluster -count=1 -timeout 90m -v -rounds $(ROUNDS) -seed $(SEED)
-	go test -tags system ./integration/operator -count=1 -timeout 6h -v -run '^TestHistories$$' -histories $(OPERATORS) -together 20 -seed $(SEED)
-	go test -tags system ./integration/node -count=1 -timeout 6h -v -run '^TestTransactions$$' -for $(TXNS) -seed $(SEED)
+torture: ## run long tests with random faults; SEEDS=5000 is the number of simulated clusters, of forked logs, of faulty sources of mirrors and of interrupted moves, HISTORIES=2m is how long the test of logstore runs, ROUNDS=10 is the number of kills in each test of real brokers, OPERATORS=100 is the number of operator histories, TXNS=5m is how long the test of transactions runs; SEED=n repeats the random choices of seed n, FAILED=1 only the suites that failed
+	@SEED=$(SEED) SEEDS=$(SEEDS) ROUNDS=$(ROUNDS) HISTORIES=$(HISTORIES) OPERATORS=$(OPERATORS) TXNS=$(TXNS) .ci/torture

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What the scripts `run` and `all` share. They run their suites one at a time, and go on after a failure.
+# What the scripts `run`, `all` and `torture` share. They go on after a suite has failed.
 
 # The logs of the last run stay here. FAILED=1 leaves out the suites that have passed.
 results=.ci/results/${0##*/}
