@@ -79,7 +79,7 @@ func (p *Partition) follower() replication.Follower {
 	s := p.State()
 	return replication.Follower{State: &p.progress, Log: followerLog{p.Log()}, Role: replication.Role{
 		LeaderEpoch: s.LeaderEpoch, UncleanEpoch: s.UncleanEpoch, InSync: slices.Contains(s.ISR, p.nodeID), Counted: countedOn(s, p.nodeID),
-		Mirrored: s.Copy.Foreign(), Partition: p,
+		Mirrored: s.Copy.Foreign(), Tiered: p.Log().Config().Tiered, Partition: p,
 	}}
 }
 

@@ -58,3 +58,24 @@ func TestJoinerAsksForProducers(t *testing.T) {
 		t.Errorf("the answer has the result %v, and the next fetch is %+v; want one below the leader's start", err, next)
 	}
 }
+
+// The metadata can lack the pointer, although the bucket has the records below the local start.
+func TestCutAtLocalStartKeepsProducers(t *testing.T) {
+	cfg := logstore.DefaultConfig()
+	cfg.Tiered = true
+	p := testPartition(t, cfg, self, 2)
+	apply(t, p, state(2, 1, self, 2))
+	for offset := range int64(2) {
+		b := batch.NewBuilder()
+		b.ProducerID, b.ProducerEpoch, b.BaseSequence = 7, 0, int32(offset)
+		records := b.Add(batch.Record{Timestamp: time.Now().UnixMilli()}).Build()
+		records.Stamp(offset, 1)
+		succeed(t, p.AppendFetched(1, records, offset, 0))
+	}
+	succeed(t, p.AppendFetched(1, nil, 1, 1))
+	apply(t, p, state(2, 2, self, 2))
+	succeed(t, p.Diverged(2, 1, 1))
+	if got := p.Log().Producers(); len(got) != 1 || got[0].LastSequence != 0 {
+		t.Errorf("the follower knows the producers %+v, want one with the last sequence number 0", got)
+	}
+}

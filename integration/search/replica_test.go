@@ -104,7 +104,7 @@ func (w *world) follower(id int32, moments *[]log) replication.Follower {
 	l.moments = moments
 	return replication.Follower{State: &n.progress, Log: l, Role: replication.Role{
 		LeaderEpoch: n.view.LeaderEpoch, UncleanEpoch: n.view.UncleanEpoch, InSync: slices.Contains(n.view.ISR, id), Counted: n.view.counts(id),
-		Lineages: l.lineages, Partition: n.view,
+		Lineages: l.lineages, Tiered: w.has(tiered), Partition: n.view,
 	}}
 }
 

@@ -118,7 +118,8 @@ func bestOffer(img Cluster, p metadata.PartitionState) (best metadata.Offer, com
 		if mayDiverge && !crashed && offer.LeaderEpoch < p.LeaderEpoch-1 {
 			continue
 		}
-		if cmp.Or(newer, cmp.Compare(offer.End, best.End)) > 0 {
+		rank := cmp.Or(newer, cmp.Compare(offer.End, best.End))
+		if rank > 0 || rank == 0 && crashed && emptied(best) && offer.LeaderEpoch >= 0 {
 			best = offer
 		}
 		if crashed && best == offer {
@@ -127,6 +128,9 @@ func bestOffer(img Cluster, p metadata.PartitionState) (best metadata.Offer, com
 	}
 	return best, crashedEnd >= 0
 }
+
+// emptied reports whether a log may have lost its producers with its records.
+func emptied(o metadata.Offer) bool { return o.LeaderEpoch < 0 && o.Lineage.Last().Recovered }
 
 func relation(a, b metadata.Offer) lineage.Relation {
 	if a.Lineage == "" && b.Lineage == "" || min(a.End, b.End) < 0 {

@@ -49,3 +49,18 @@ func TestOffersWithTerms(t *testing.T) {
 		}
 	}
 }
+
+// A log that was emptied has lost its producers, and its followers would give up theirs.
+func TestEmptiedLogLosesATie(t *testing.T) {
+	p := metadata.PartitionState{Leader: metadata.NoLeader, LeaderEpoch: 9, Replicas: []int32{0, 1}, LastKnownELR: []int32{0}, Crashed: []int32{0, 1}}
+	for id, terms := range []string{"a/1@0 c/1@4?", "a/1@0"} {
+		o := metadata.Offer{Replica: int32(id), LeaderEpoch: -1, End: 5}
+		if err := o.Lineage.UnmarshalText([]byte(terms)); err != nil {
+			t.Fatal(err)
+		}
+		p, _ = Offer(running(6), p, o, 1, func(int64) int64 { return 5 })
+	}
+	if p.Leader != 1 {
+		t.Errorf("%d leads, want 1", p.Leader)
+	}
+}

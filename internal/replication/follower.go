@@ -89,7 +89,7 @@ func (f Follower) cut(to int64, keep bool) error {
 	case to < at.LogEnd && to < max(f.Log.CleanedTo(), purged.End) && !f.Counted:
 		// After an unclean election, the leader can lack records that have made compaction remove older records from this log.
 		return f.beginAgain(0, logstore.Purge{Stamp: purged.Stamp ^ 1}) // another stamp, so that a future log begins again too
-	case to == at.LogStart && to < at.LogEnd && f.Partition.Tier().HasRecords():
+	case to == at.LogStart && to < at.LogEnd && (f.Tiered && to > 0 || f.Partition.Tier().HasRecords()):
 		return f.keepOnlyProducers(to)
 	}
 	return f.Log.TruncateTo(to)

@@ -56,6 +56,7 @@ type Role struct {
 	Counted                   bool // the controller may elect it as a replica with all committed records
 	Mirrored                  bool // the batches have the leader epochs of another cluster
 	Lineages                  bool // the leader knows lineages
+	Tiered                    bool // the bucket can have records, also if the pointer names none
 	Partition                 interface{ Tier() tier.Pointer }
 }
 
