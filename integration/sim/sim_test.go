@@ -172,6 +172,7 @@ func TestSeedsThatHaveFailed(t *testing.T) {
 		"a follower learns the first pointer late":       {Seed: 147868008358238, Tiered: true},
 		"the tier is off, and has no pointer":            {Seed: 147868008362195, Tiered: true},
 		"proofs return while the store refuses lists":    {Seed: 229553355546294, Tiered: true},
+		"a failed write hides a longer manifest":         {Seed: 241084740672414, Tiered: true},
 		"both epochs repeat after a roll-back":           {Seed: 1001609, Tiered: true, Only: oldMetadata},
 	} {
 		o.Without = append(o.Without, Skew) // it would lead these seeds past their errors

@@ -176,6 +176,8 @@ func (w *epochWorker) write(ctx context.Context, v view, m *tier.Manifest) error
 	err := tier.WriteJSON(ctx, w.o.Bucket, w.folder.Key(m.Stamp, tier.KindManifest), m)
 	if err == nil {
 		w.draft = m
+	} else if w.draft != nil && m.End < w.draft.End { // the write can have arrived, and a recovery takes the highest manifest
+		w.draft = nil
 	}
 	return err
 }
