@@ -1,49 +1,34 @@
 package sim
 
 import (
-	"container/heap"
+	"slices"
+	"sort"
 	"time"
 )
 
 // agenda is the list of future events. It has the only clock of the simulation.
 type agenda struct {
 	now    time.Duration // since the beginning
-	events eventHeap
-	added  uint64
+	events []event       // the next one is last, so a short delay moves few others
 }
 
 // event is something that happens at a certain time. Events of the same time happen in the order in which they were added.
 type event struct {
-	at     time.Duration
-	number uint64
-	do     func()
+	at time.Duration
+	do func()
 }
 
 // after adds an event.
 func (a *agenda) after(delay time.Duration, do func()) {
-	a.added++
-	heap.Push(&a.events, event{a.now + delay, a.added, do})
+	at := a.now + delay
+	i := sort.Search(len(a.events), func(i int) bool { return a.events[i].at <= at })
+	a.events = slices.Insert(a.events, i, event{at, do})
 }
 
 // next moves the clock to the next event and returns the function of this event.
 func (a *agenda) next() func() {
-	e := heap.Pop(&a.events).(event)
-	a.now = e.at
+	last := len(a.events) - 1
+	e := a.events[last]
+	a.now, a.events = e.at, a.events[:last]
 	return e.do
-}
-
-type eventHeap []event
-
-func (h eventHeap) Len() int { return len(h) }
-func (h eventHeap) Less(i, j int) bool {
-	return h[i].at < h[j].at || h[i].at == h[j].at && h[i].number < h[j].number
-}
-func (h eventHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-func (h *eventHeap) Push(e any)   { *h = append(*h, e.(event)) }
-func (h *eventHeap) Pop() any {
-	last := len(*h) - 1
-	e := (*h)[last]
-	(*h)[last] = event{}
-	*h = (*h)[:last]
-	return e
 }

@@ -14,9 +14,9 @@ func Jumped(t time.Time, jump time.Duration) time.Time {
 		wall      uint64 // a flag for `monotonic`, the seconds since 1885, and the nanoseconds
 		monotonic time.Duration
 	}
-	year := func(n int) time.Time { return time.Date(n, 1, 1, 0, 0, 0, 0, time.UTC) }
+	const year1885, year2157 = -2682288000, 5901206400 // in Unix seconds
 	shown := t.Add(jump)
-	seconds := shown.Unix() - year(1885).Unix()
-	*(*layout)(unsafe.Pointer(&shown)) = layout{1<<63 | uint64(seconds)<<30 | uint64(shown.Nanosecond()), t.Sub(year(2157))}
+	seconds := shown.Unix() - year1885
+	*(*layout)(unsafe.Pointer(&shown)) = layout{1<<63 | uint64(seconds)<<30 | uint64(shown.Nanosecond()), time.Duration(t.UnixNano() - year2157*1e9)}
 	return shown
 }
