@@ -131,9 +131,10 @@ type grant struct {
 	Authority   []byte `json:"authority"`
 	Certificate []byte `json:"certificate"`
 	Roster      Roster `json:"roster"`
-	Rival       string `json:"rival,omitempty"`  // only stored; in a file of its own it would outlast a new copy over this directory
-	Later       Member `json:"later,omitzero"`   // only stored
-	Tenure      string `json:"tenure,omitempty"` // only stored
+	Rival       string `json:"rival,omitempty"`       // only stored; in a file of its own it would outlast a new copy over this directory
+	Later       Member `json:"later,omitzero"`        // only stored
+	Tenure      string `json:"tenure,omitempty"`      // only stored
+	HasHistory  bool   `json:"has_history,omitempty"` // only stored
 }
 
 // standing is a parsed grant. It never changes.
@@ -147,11 +148,12 @@ type standing struct {
 	oldCopies              []int32        // see OldCopies; not stored
 	// tenure is drawn anew when other voters or recover-quorum make this node the only voter. Its metadata then counts, whatever
 	// milestones its disk has missed before.
-	tenure string
+	tenure     string
+	hasHistory bool // tells a deleted historyFile from a copy that is older than the file
 }
 
 func (g grant) parse(key *ecdsa.PrivateKey) (s *standing, err error) {
-	s = &standing{id: g.NodeID, roster: g.Roster, rival: g.Rival, later: g.Later, tenure: g.Tenure}
+	s = &standing{id: g.NodeID, roster: g.Roster, rival: g.Rival, later: g.Later, tenure: g.Tenure, hasHistory: g.HasHistory}
 	if s.authority, err = x509.ParseCertificate(g.Authority); err != nil {
 		return nil, err
 	}
@@ -184,7 +186,7 @@ func (f Folder) standing(key *ecdsa.PrivateKey) (s *standing, err error) {
 }
 
 func (f Folder) save(s *standing) error {
-	data, err := json.MarshalIndent(grant{s.id, s.authority.Raw, s.certificate.Raw, s.roster, s.rival, s.later, s.tenure}, "", "  ")
+	data, err := json.MarshalIndent(grant{s.id, s.authority.Raw, s.certificate.Raw, s.roster, s.rival, s.later, s.tenure, s.hasHistory}, "", "  ")
 	if err != nil {
 		return err
 	}

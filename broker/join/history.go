@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // The only voter is its own majority, and so is each old copy of its disk. Revisions cannot tell the two apart, because those of the copy
@@ -34,20 +35,22 @@ type history struct {
 	// Voting has what came with this node's vote, and goes with it. A member that follows the only voter again needs no more than the
 	// milestone of its admission: a later copy knows this member, so the two do not split, and package rollback repairs the metadata.
 	Voting []milestone `json:"voting"`
+	// Salt is drawn when the file is lost or damaged. That voids the earlier seals, because Made no longer proves anything about them.
+	Salt string `json:"salt,omitempty"`
 }
 
 // seal binds an id to a node's key and to its standing.tenure.
-func seal(key *ecdsa.PrivateKey, tenure string, id Key) Key {
+func (h history) seal(key *ecdsa.PrivateKey, tenure string, id Key) Key {
 	secret, _ := key.Bytes() // it was parsed or generated, so it is valid
 	mac := hmac.New(sha256.New, secret)
-	fmt.Fprintf(mac, "milestone %q %x", tenure, id[:])
+	fmt.Fprintf(mac, "milestone %q %x", tenure+h.Salt, id[:])
 	return Key(mac.Sum(nil))
 }
 
 // lacks reports whether another copy of the disk with this history has made one of the milestones.
 func (h history) lacks(shown []milestone, key *ecdsa.PrivateKey, tenure string) bool {
 	return slices.ContainsFunc(newest(shown, maxShown), func(m milestone) bool {
-		own := seal(key, tenure, m.ID)
+		own := h.seal(key, tenure, m.ID)
 		return hmac.Equal(m.Seal[:], own[:]) && !slices.Contains(h.Made, m.ID)
 	})
 }
@@ -70,17 +73,17 @@ func merge(list, more []milestone) []milestone {
 	return newest(list, maxMilestones)
 }
 
-// history returns an empty history with an error.
-func (f Folder) history() (*history, error) {
-	h := new(history)
+// history begins a new history in place of a damaged one.
+func (f Folder) history() (h *history, exists bool) {
+	h = new(history)
 	data, err := f.read(historyFile)
 	if data != nil && err == nil {
 		err = json.Unmarshal(data, h)
 	}
 	if err != nil {
-		return new(history), err
+		return &history{Salt: rand.Text()}, true
 	}
-	return h, nil
+	return h, data != nil
 }
 
 func (f Folder) saveHistory(h history) error {
@@ -92,14 +95,23 @@ func (f Folder) saveHistory(h history) error {
 }
 
 // editHistory publishes only what is on the disk. Otherwise a crash would make this disk look like an old copy.
+// Only one edit waits for the disk. If that hangs, the others fail in time to answer their requests.
 func (k *Keyring) editHistory(edit func(*history)) error {
-	k.editing.Lock()
-	defer k.editing.Unlock()
+	select {
+	case k.saving <- struct{}{}:
+		defer func() { <-k.saving }()
+	case <-time.After(answerTime / 2):
+		return fmt.Errorf("an earlier write of %s has not ended", k.folder.path(historyFile))
+	}
 	next := *k.history.Load()
 	edit(&next)
 	err := k.folder.saveHistory(next)
 	if err == nil {
 		k.history.Store(&next)
+		k.change(func(s *standing) (first bool) {
+			first, s.hasHistory = !s.hasHistory, true
+			return first
+		})
 	}
 	return err
 }
@@ -111,7 +123,7 @@ func (k *Keyring) pass(change ...any) error {
 		if !slices.Contains(h.Made, id) {
 			h.Made = append(slices.Clip(h.Made), id)
 		}
-		h.Kept = merge(h.Kept, []milestone{{s.id, keyOf(key.Public()), id, seal(key, s.tenure, id)}})
+		h.Kept = merge(h.Kept, []milestone{{s.id, keyOf(key.Public()), id, h.seal(key, s.tenure, id)}})
 	})
 }
 

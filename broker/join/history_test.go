@@ -1,6 +1,7 @@
 package join
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -26,6 +27,12 @@ func TestWhichDiskIsAnOldCopy(t *testing.T) {
 		"the seal does not fit":    {func(_ *Keyring, e *evidence) error { e.Milestones[1].ID[0]++; return nil }, false},
 		"recover-quorum has run":   {func(k *Keyring, _ *evidence) error { return k.folder.MarkRecovered() }, false},
 		"its history is damaged":   {func(k *Keyring, _ *evidence) error { return k.folder.write(historyFile, []byte("{")) }, false},
+		"its history is deleted":   {func(k *Keyring, _ *evidence) error { return k.folder.remove(historyFile) }, false},
+		"its history has begun again": {func(k *Keyring, _ *evidence) error {
+			removed := k.folder.remove(historyFile)
+			_, err := k.folder.endTenure()
+			return errors.Join(removed, err)
+		}, false},
 		"other voters have updated it": {func(k *Keyring, _ *evidence) error {
 			setVoters(k, 1, 2)
 			setVoters(k, 1)
@@ -37,6 +44,7 @@ func TestWhichDiskIsAnOldCopy(t *testing.T) {
 				f := newFirst(t)
 				member, _ := f.admit(t).Me()
 				folder := f.Keyring.folder
+				check(t, folder.save(f.Keyring.standing.Load())) // like Upkeep.Run
 				folder.FS = folder.FS.(*vfs.Mem).Clone()
 				check(t, f.Keyring.pass("later"))
 				e := &evidence{From: member, Milestones: f.Keyring.history.Load().all()}
@@ -78,6 +86,18 @@ func TestOldCopyWithHigherRevisionRemovesNobody(t *testing.T) {
 		member.Refresh(t.Context())
 		if _, stays := member.Keyring.Me(); !stays || !slices.Equal(member.Keyring.OldCopies(), []int32{1}) || f.Keyring.CheckHistory() == nil {
 			t.Errorf("the member stays: %v, and names %v; the copy says %v", stays, member.Keyring.OldCopies(), f.Keyring.CheckHistory())
+		}
+	})
+}
+
+func TestHangingEditHoldsUpNoNewcomer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, hangs := newFirst(t), make(chan struct{})
+		defer close(hangs)
+		go f.Keyring.editHistory(func(*history) { <-hangs })
+		synctest.Wait()
+		if kept := f.admit(t).history.Load().all(); len(kept) > 0 {
+			t.Errorf("the newcomer has milestones that are on no disk: %v", kept)
 		}
 	})
 }

@@ -25,7 +25,7 @@ type Keyring struct {
 	signer   atomic.Pointer[certs.Pair] // nil unless this node has the key of the authority
 	standing atomic.Pointer[standing]   // nil unless this node is or was a member
 	history  atomic.Pointer[history]
-	editing  sync.Mutex // orders the writes of `history`; no reader waits for it
+	saving   chan struct{} // has an element while `history` is written
 
 	mu      sync.Mutex // orders the changes of `standing`
 	changed chan struct{}
@@ -34,7 +34,7 @@ type Keyring struct {
 
 // OpenKeyring reads the files of a node.
 func OpenKeyring(f Folder, now func() time.Time) (*Keyring, error) {
-	k := &Keyring{folder: f, now: now, run: rand.Text(), changed: make(chan struct{})}
+	k := &Keyring{folder: f, now: now, run: rand.Text(), saving: make(chan struct{}, 1), changed: make(chan struct{})}
 	k.history.Store(new(history))
 	if _, err := f.FS.Stat(f.Path()); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return k, nil // what is wrong with the directory itself is reported when the logs open
@@ -47,9 +47,12 @@ func OpenKeyring(f Folder, now func() time.Time) (*Keyring, error) {
 	if err != nil {
 		return nil, err
 	}
-	h, err := f.history()
-	if k.history.Store(h); err != nil && s != nil { // it would lack all its milestones
-		s.tenure = rand.Text()
+	h, exists := f.history()
+	if k.history.Store(h); s != nil {
+		if s.hasHistory && !exists {
+			h.Salt = rand.Text()
+		}
+		s.hasHistory = s.hasHistory || exists
 	}
 	signer, err := f.signer()
 	if key == nil { // then the next token gets a new authority
