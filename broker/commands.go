@@ -47,7 +47,10 @@ func ResetMetadata(c Config, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if k.Joined() { // a node that has served after recover-quorum has no other voters in its roster
+	if c.ranApart(k) {
+		return c.resetForked(k, out)
+	}
+	if k.Joined() {
 		o.Members = k.Roster().Voters
 	}
 	if err := repair.ResetMetadata(o, out); err != nil {

@@ -23,7 +23,7 @@ type command struct {
 
 // cobra returns the subcommand for the tree of commands. It has the flags of a broker.
 func (c command) cobra(in *call.Call, f *flags) *cobra.Command {
-	files, run := broker.MetadataFiles{Exist: etcd.HasMetadata, SetAside: etcd.SetAside, Read: etcd.ReadStopped}, c.run
+	files, run := broker.MetadataFiles{Exist: etcd.HasMetadata, SetAside: etcd.SetAside, Read: etcd.ReadStopped, RanApart: etcd.RanApart}, c.run
 	c.run = func(ctx context.Context, node broker.Config, args []string, out io.Writer) error {
 		node.MetadataFiles = files
 		return run(ctx, node, args, out)

@@ -2,7 +2,6 @@ package repair
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -17,6 +16,7 @@ type Files struct {
 	Exist    func(dir string) bool
 	SetAside func(dir string) (kept string, err error)
 	Read     func(ctx context.Context, dir string, nodeID int32, logger *slog.Logger, read func(store.Store) error) error
+	RanApart func(dir string) bool // see ResetForked
 
 	TakeOver bool   // the user wants this cluster to own the bucket
 	Cluster  string // the user's choice among the clusters in the bucket
@@ -46,27 +46,6 @@ func (o Options) setAside(out io.Writer) error {
 	kept, err := o.Files.SetAside(logdirs.MetadataFolder(o.Values))
 	if kept != "" {
 		fmt.Fprintf(out, "the old metadata is in %s\n", kept)
-	}
-	return err
-}
-
-// ResetMetadata sets the metadata of a stopped controller aside, so that it copies that of the others. This cannot be automatic after a restore:
-// the controller cannot tell it from a drill. Nor after a needless recover-quorum: a copy would take the place of the real node.
-func ResetMetadata(o Options, out io.Writer) error {
-	if len(o.Values.Voters()) < 2 && len(o.Values.UnnamedControllers()) == 0 && len(o.Members) < 2 {
-		return errors.New("the properties name no other controller: a joined node needs only --join and a token, " +
-			"with another directory if it has served after a needless recover-quorum, " +
-			"and the only controller needs `blumfeld restore FILE --replace` or `blumfeld recover --replace`")
-	}
-	if !o.Files.Replace {
-		return errors.New("this controller would give up its metadata: if another one has the right metadata, run the command again with --replace")
-	}
-	err := o.setAside(out)
-	if err == nil {
-		fmt.Fprintln(out, "start this node: it keeps its logs, and copies the metadata from the other controllers")
-		if len(o.Members) > 0 {
-			fmt.Fprintln(out, "after a restore or recover on another node, it also needs --join and a new token")
-		}
 	}
 	return err
 }

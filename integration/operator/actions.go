@@ -85,6 +85,8 @@ func actions() []action {
 			pick: func(p *plan) bool {
 				return len(p.controllers()) > 2 && p.harmed == 0 && p.some(p.controllers(), 2) && set(&p.due, true)
 			}},
+		// A needless recover-quorum: the node is cut off, both halves take writes, and then it meets the others.
+		{usage: "secede NODE", do: each((*world).secede)},
 
 		{usage: "empty NODE", weight: 2, do: each((*world).empty),
 			pick: func(p *plan) bool { return len(p.members) > 1 && p.harm(p.members) && p.into(&p.down) }},

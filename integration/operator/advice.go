@@ -2,7 +2,6 @@ package operator
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -134,15 +133,14 @@ func (a *adviser) revive(nodes ...*node) {
 			a.readmit(n)
 			words, _, _ = strings.Cut(words, forgottenJoin)
 			words, _, outgrown := strings.Cut(words, "if the cluster works with other voters")
-			ranAlone := strings.Contains(words, "another directory") && (n.reinstalled || n.copyRan && strings.Contains(words, "more voters"))
-			outgrown = outgrown && len(except(a.voters, struct{ ID int }{n.id})) > 0
-			if ranAlone || outgrown && n.copyRan {
+			if outgrown && len(except(a.voters, struct{ ID int }{n.id})) > 0 {
+				words = resetAdvice
+			} else if strings.Contains(words, "another directory") && n.reinstalled && !(n.unjoined && strings.Contains(words, resetAdvice)) {
 				a.Advice = append(a.Advice, "last words: another directory")
 				a.must(a.empty(n))
 				words = "--join"
-			} else if outgrown {
-				a.must(os.RemoveAll(n.path("cluster")))
-				n.stale, words = true, "--join"
+			} else if strings.Contains(words, "before the first join") && !n.unjoined {
+				words = "--join"
 			}
 			if strings.Contains(words, fmt.Sprintf("`blumfeld cluster controllers remove %d`", n.id)) {
 				a.Advice = append(a.Advice, "last words: controllers")
@@ -152,9 +150,9 @@ func (a *adviser) revive(nodes ...*node) {
 				a.Advice = append(a.Advice, "last words: recover-quorum")
 				_ = a.recoverQuorum()
 			}
-			if strings.Contains(words, "blumfeld reset-metadata --replace") {
+			if strings.Contains(words, resetAdvice) {
 				a.Advice = append(a.Advice, "last words: reset-metadata")
-				_, _ = a.runOn(n, "reset-metadata", "--replace")
+				a.reset(n)
 			} else if strings.Contains(words, "--join") || strings.Contains(words, "token") {
 				a.Advice = append(a.Advice, "last words: join")
 				_ = a.join(n)

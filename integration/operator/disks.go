@@ -48,7 +48,7 @@ func (n *node) files() string {
 func (w *world) replaceDisk(n *node, with string) error {
 	err := w.kill(n)
 	had := w.holdings(n)
-	n.replaced, w.wentBack = true, true
+	n.replaced, n.unjoined, w.wentBack = true, false, true
 	w.must(os.RemoveAll(n.path()))
 	if with != "" {
 		w.must(copyFolder(with, n.path()))
@@ -86,10 +86,9 @@ func (w *world) putBack(n *node) error {
 	// A disk from before the first join is a single node, which cannot verify the calls of the others. Law (b) does not hold for it.
 	if !w.script.Setup.Static && len(w.members()) > 1 && !n.blank() && !n.has("cluster/node.json") {
 		n.forced = slices.ContainsFunc(w.members(), func(m *node) bool { return m.has("cluster/node.json") })
-		n.reinstalled = n.forced
+		n.reinstalled, n.unjoined = n.forced, n.forced
 	}
 	err = errors.Join(err, w.start(n))
-	n.copyRan = n.running() || n.process != nil && n.process.Stdout() != ""
 	// A copy that knows no address of a running member serves until one calls it. Only then does law (b) hold.
 	known, _ := os.ReadFile(n.path("cluster/node.json"))
 	others := filter(except(w.members(), n), (*node).running)

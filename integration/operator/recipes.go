@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"blumfeld/integration/txncheck"
 )
 
 // This file has the actions for which the docs give several steps.
@@ -182,4 +184,55 @@ func (w *world) resume(survivor *node) {
 			})
 		}
 	}
+}
+
+const resetAdvice = "blumfeld reset-metadata --replace"
+
+// reset follows resetAdvice. What fails here shows in the next status.
+func (w *world) reset(n *node) {
+	args := []string{"reset-metadata", "--replace"}
+	if n.unjoined || n.forced {
+		args = append(args, "--join", w.addresses(except(w.members(), n)))
+	}
+	if out, _ := w.runOn(n, args...); strings.Contains(out, "stray folders") {
+		w.lostLast = true // the transactions of its half are no longer served
+		n.stale, n.unjoined = n.stale || strings.Contains(out, "--join"), false
+	}
+}
+
+func (w *world) secede(n *node) error {
+	others := except(w.members(), n)
+	w.must(errors.Join(w.kill(n), w.cut(others, []*node{n}), w.cut([]*node{n}, others)))
+	if _, err := w.runOn(n, "recover-quorum", fmt.Sprint(n.id)); err != nil {
+		return err
+	}
+	n.outside, n.forced = true, true
+	w.launch(n)
+	ask := func(args ...string) { // the load shows whether they have worked
+		_, _ = w.run(n.String(), w.Binary, append([]string{"cluster"}, args...), []string{"--yes", "--timeout", "5s", "-b", w.address(n, brokerPort)})
+	}
+	w.must(w.retry(mendTime, func() error {
+		if err := w.await(n); err != nil {
+			return err
+		}
+		for _, m := range others {
+			ask("unregister", fmt.Sprint(m.id))
+		}
+		ask("elect", "--unclean")
+		ask("move", automatic, "--to", fmt.Sprint(n.id), "--replicas", "1", "--detach")
+		alone := w.target(n)
+		alone.forced = false // for its receipts
+		receipts, _ := w.load.round(w.ctx, append(filter(w.targets(), func(t target) bool { return !t.outside }), alone), shortRound)
+		if len(filter(receipts, func(r receipt) bool { return r.to == txncheck.TP{Topic: automatic} })) < 2 {
+			return errors.New("the halves do not both take writes")
+		}
+		return nil
+	}))
+	w.must(w.kill(n))
+	w.repair(n)
+	if !w.script.Setup.Static { // it has removed the others, so they cannot stop it
+		w.reset(n)
+	}
+	n.outside, n.forced = false, false
+	return w.start(n)
 }

@@ -23,7 +23,7 @@ func TestGeneratedScripts(t *testing.T) {
 		}
 	}
 	for _, a := range actions() {
-		if used[a.name()] < 60 {
+		if used[a.name()] < 60 && a.name() != "secede" { // only for saved histories
 			t.Errorf("2000 histories have %s only %d times", a.name(), used[a.name()])
 		}
 	}

@@ -1,0 +1,53 @@
+package repair
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"blumfeld/logstore"
+)
+
+// ResetMetadata sets the metadata of a stopped controller aside, so that it copies that of the others. This cannot be automatic after a restore:
+// the controller cannot tell it from a drill. Nor after a needless recover-quorum: a copy would take the place of the real node.
+func ResetMetadata(o Options, out io.Writer) error {
+	if len(o.Values.Voters()) < 2 && len(o.Values.UnnamedControllers()) == 0 && len(o.Members) < 2 {
+		return errors.New("the properties name no other controller: a joined node needs only --join and a token, " +
+			"but if it has served apart from its cluster, first repeat this command with --join and a running voter; " +
+			"the only controller needs `blumfeld restore FILE --replace` or `blumfeld recover --replace`")
+	}
+	if !o.Files.Replace {
+		return errors.New("this controller would give up its metadata: if another one has the right metadata, run the command again with --replace")
+	}
+	err := o.setAside(out)
+	if err == nil {
+		fmt.Fprintln(out, "start this node: it keeps its logs, and copies the metadata from the other controllers")
+		if len(o.Members) > 0 {
+			fmt.Fprintln(out, "after a restore or recover on another node, it also needs --join and a new token")
+		}
+	}
+	return err
+}
+
+// ResetForked is ResetMetadata for a node that can have served apart from its cluster. It returns like one with a lost disk, and its logs
+// become strays. Lineages would mend them on a follower. But their epochs and producer ids come from other metadata, so they must never
+// count in an election.
+func ResetForked(o Options, out io.Writer) (err error) {
+	if !o.Files.Replace {
+		return errors.New("this node would give up its metadata, and its logs would become stray folders: " +
+			"if the cluster works without it, run the command again with --replace")
+	}
+	n := newStopped(o)
+	defer n.close(&err)
+	if o.Values.HasRole("broker") {
+		if err := n.dirs.Open(logstore.OpenDir); err != nil {
+			return err
+		}
+		n.dirs.ReadInventory(false)
+		if err := n.dirs.Inventory.Disown(); err != nil {
+			return err
+		}
+		fmt.Fprintln(out, "the logs can contradict those of the cluster, so they are now stray folders: after the start, see `blumfeld cluster strays`")
+	}
+	return o.setAside(out) // last, so that the node refuses to start after an interruption
+}
