@@ -57,8 +57,12 @@ func (n *lane) take(ctx context.Context, c *cursor, p *kmsg.FetchResponseTopicPa
 	}
 	c.sourceEnd = p.HighWatermark
 	c.learn(func(k *knowledge) { k.start, k.end = p.LogStartOffset, p.HighWatermark })
+	lastEpoch := c.lastEpoch()
+	if latest, ok := c.p.Log().LatestEpoch(); ok && lastEpoch < 0 && c.next <= end { // a log whose records are all deleted takes no lower epoch either
+		lastEpoch = latest
+	}
 	run, err := readBatches(p.RecordBatches, limits{
-		from: c.next, end: p.HighWatermark, lastEpoch: c.lastEpoch(), epoch: c.sourceEpoch,
+		from: c.next, end: p.HighWatermark, lastEpoch: lastEpoch, epoch: c.sourceEpoch,
 		epochEnd: c.epochEnd, stored: end, firstPass: c.known().firstPass, ceiling: func() (int32, error) { return n.ceiling(ctx, c) },
 	})
 	if err != nil {

@@ -81,3 +81,14 @@ func TestEpochsThatBeginAgainUnderTheCopyNeedAResync(t *testing.T) {
 		})
 	}
 }
+
+func TestEpochsThatBeginAgainUnderAnEmptiedCopy(t *testing.T) {
+	eachSource(t, mirror.Spec{}, func(s *site) {
+		s.after(history(7))
+		if _, err := s.partition().Log().DeleteRecordsBefore(1); err != nil {
+			s.t.Fatal(err)
+		}
+		s.afterOutage(time.Second, func(f *fakeSource) { f.deleteBefore(1); history(0, 9)(f) })
+		s.want(1, 1, mirror.Diverged)
+	})
+}
