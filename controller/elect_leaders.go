@@ -59,10 +59,6 @@ func planElection(img *metadata.Image, tp TopicPartition, kind Election) (*chang
 		return nil, err
 	}
 	next, changed := election.Apply(p, election.Change{Kind: election.Kind(kind), Eligible: mayLead(img, t, p), Gone: gone(img), MinInsync: minInsync(img, t)})
-	if changed && kind == ElectUnclean && len(next.Removing) > 0 && allFunc(next.Removing, gone(img)) {
-		// The move may have waited only for a leader. No follower is left whose return would end it.
-		next, _ = election.Apply(next, election.Change{Eligible: img.Active, MinInsync: minInsync(img, t)})
-	}
 	switch {
 	case changed:
 		return planPartition(img, t, tp.Partition, next), nil

@@ -3,11 +3,13 @@ package controller
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/integration/wait"
 )
 
 // TestAlterPartitionReassignments compares error codes and messages with Apache Kafka 4.4.0. Only one error does not exist in
@@ -190,4 +192,23 @@ func TestCancellationElectsNoIncompleteLeader(t *testing.T) {
 	if got := reassign(t, c, true, Reassignment{TopicPartition{"t", 0}, nil}); got != want {
 		t.Errorf("the result is %s\nwant %s", got, want)
 	}
+}
+
+// Not only a change of the ISR can allow the end of a move.
+func TestReassignmentEndsByItself(t *testing.T) {
+	inCluster(t, ClusterOptions{}, func(t *testing.T, cl *cluster) {
+		c := cl.brokers[1].c
+		cl.kill(2, true)
+		wait.Pass(time.Minute)
+		if got := reassign(t, c, true, Reassignment{TopicPartition{"t", 0}, []int32{1, 2}}); got != "NONE" {
+			t.Fatal(got)
+		}
+		wait.Pass(time.Minute)
+		cl.expect("with min.insync.replicas=2", "t", "1 [1 3] []", "3 [3 1] []", "3 [3 1] []")
+		if errs, _ := c.AlterConfigs(t.Context(), []ConfigChange{{Resource: defaults, Ops: []ConfigOp{set(minInsyncReplicas, "1")}}}, false); errs[0] != nil {
+			t.Fatal(errs[0])
+		}
+		wait.Pass(time.Minute)
+		cl.expect("with min.insync.replicas=1", "t", "1 [1] []", "3 [3 1] []", "3 [3 1] []")
+	})
 }

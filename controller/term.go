@@ -230,7 +230,8 @@ func (t *Term) settle(ctx context.Context) (*metadata.Image, error) {
 		}
 		allHealthy := true
 		unhealthy := func(p metadata.PartitionState) bool {
-			healthy := p.Leader != metadata.NoLeader && len(p.ELR) == 0 && len(p.Crashed) == 0 && allFunc(p.ISR, img.Healthy) && !img.LacksTier(p.Leader)
+			healthy := p.Leader != metadata.NoLeader && len(p.ELR) == 0 && len(p.Crashed) == 0 && allFunc(p.ISR, img.Healthy) && !img.LacksTier(p.Leader) &&
+				!moveMayEnd(img, p)
 			allHealthy = allHealthy && healthy
 			return !healthy
 		}
@@ -252,6 +253,12 @@ func (t *Term) settle(ctx context.Context) (*metadata.Image, error) {
 			return nil, err
 		}
 	}
+}
+
+// moveMayEnd reports whether a reassignment waits for no copy, so no leader may ever ask for the change that ends it. After an unclean
+// election it waits for the replicas that can return with more records.
+func moveMayEnd(img *metadata.Image, p metadata.PartitionState) bool {
+	return p.Reassigning() && allFunc(p.Adding, func(id int32) bool { return slices.Contains(p.ISR, id) }) && (!p.Recovering || allFunc(p.Removing, gone(img)))
 }
 
 // settlePartition returns the next state of a partition. Brokers that are not active leave the ISR. Brokers that have lost
