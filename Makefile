@@ -108,5 +108,5 @@ scale-cluster: ## kill and restart three nodes with PARTITIONS=10000 under load,
 update: ## update running nodes from the released version; needs git and a full clone
 	go test -tags history ./compat/promises -count=1 -timeout 30m -v -run '^TestUpdate$$' -seed $(SEED)
 
-torture: ## run long tests with random faults; SEEDS=5000 is the number of simulated clusters, of forked logs, of faulty sources of mirrors and of interrupted moves, HISTORIES=2m is how long the test of logstore runs, ROUNDS=10 is the number of kills in each test of real brokers, OPERATORS=100 is the number of operator histories, TXNS=5m is how long the test of transactions runs; SEED=n repeats the random choices of seed n, FAILED=1 only the suites that failed
+torture: ## run long tests with random faults; SEEDS=5000 is the number of simulated clusters with and without a tier, and scales the other tests in fake time, HISTORIES=2m is how long the test of logstore runs, ROUNDS=10 is the number of kills in each test of real brokers, OPERATORS=100 is the number of operator histories, TXNS=5m is how long the test of transactions runs; SEED=n repeats the random choices of seed n, FAILED=1 only the suites that failed
 	@SEED=$(SEED) SEEDS=$(SEEDS) ROUNDS=$(ROUNDS) HISTORIES=$(HISTORIES) OPERATORS=$(OPERATORS) TXNS=$(TXNS) .ci/torture
