@@ -23,7 +23,7 @@ type command struct {
 
 // cobra returns the subcommand for the tree of commands. It has the flags of a broker.
 func (c command) cobra(in *call.Call, f *flags) *cobra.Command {
-	files, run := broker.MetadataFiles{Exist: etcd.HasMetadata, SetAside: etcd.SetAside, Read: etcd.ReadStopped, RanApart: etcd.RanApart}, c.run
+	files, run := broker.MetadataFiles{Exist: etcd.HasMetadata, SetAside: etcd.SetAside, Read: etcd.ReadStopped}, c.run
 	c.run = func(ctx context.Context, node broker.Config, args []string, out io.Writer) error {
 		node.MetadataFiles = files
 		return run(ctx, node, args, out)
@@ -43,6 +43,9 @@ func (c command) cobra(in *call.Call, f *flags) *cobra.Command {
 	}
 	if c.name == "restore" || c.name == "recover" {
 		cmd.Flags().BoolVar(&files.TakeOver, "take-over", false, "with --tier: this cluster owns the bucket from now on, and its former owner only reads it")
+	}
+	if c.name == "reset-metadata" {
+		cmd.Flags().BoolVar(&files.Forked, "forked", false, "this node has served apart from its cluster: turn all its logs into stray folders")
 	}
 	if c.name == "recover" {
 		cmd.Flags().StringVar(&files.Cluster, "from-cluster", "", "with --tier: the `ID` of the cluster, if the bucket has several")

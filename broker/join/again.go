@@ -74,14 +74,6 @@ func (n Newcomer) ClusterRuns(ctx context.Context) bool {
 	return len(n.scout(ctx, n.Addresses, func(greeting) bool { return true })) > 0
 }
 
-// RunsWithout reports whether the cluster of an only voter answers at one of the addresses, with the same keys but other voters.
-func (n Newcomer) RunsWithout(ctx context.Context, k *Keyring) bool {
-	hasOthers := func(g greeting) bool {
-		return slices.Equal(g.Authority, k.authority().Raw) && (len(g.Voters) > 1 || slices.Contains(g.Voters, g.address))
-	}
-	return k.OnlyVoter() && slices.ContainsFunc(n.scout(ctx, n.Addresses, hasOthers), hasOthers)
-}
-
 // Successors returns the addresses at which the cluster of a member goes on with new nodes, or with new keys after restore or recover.
 // It returns none while a voter of the old cluster works, because then the other one is a copy.
 //

@@ -13,7 +13,7 @@ import (
 func ResetMetadata(o Options, out io.Writer) error {
 	if len(o.Values.Voters()) < 2 && len(o.Values.UnnamedControllers()) == 0 && len(o.Members) < 2 {
 		return errors.New("the properties name no other controller: a joined node needs only --join and a token, " +
-			"but if it has served apart from its cluster, first repeat this command with --join and a running voter; " +
+			"but if it has served apart from its cluster, first repeat this command with --forked; " +
 			"the only controller needs `blumfeld restore FILE --replace` or `blumfeld recover --replace`")
 	}
 	if !o.Files.Replace {
@@ -29,9 +29,9 @@ func ResetMetadata(o Options, out io.Writer) error {
 	return err
 }
 
-// ResetForked is ResetMetadata for a node that can have served apart from its cluster. It returns like one with a lost disk, and its logs
+// ResetForked is ResetMetadata for a node that has served apart from its cluster. It returns like one with a lost disk, and its logs
 // become strays. Lineages would mend them on a follower. But their epochs and producer ids come from other metadata, so they must never
-// count in an election.
+// count in an election. Only the user knows which half is the cluster.
 func ResetForked(o Options, out io.Writer) (err error) {
 	if !o.Files.Replace {
 		return errors.New("this node would give up its metadata, and its logs would become stray folders: " +
@@ -49,5 +49,5 @@ func ResetForked(o Options, out io.Writer) (err error) {
 		}
 		fmt.Fprintln(out, "the logs can contradict those of the cluster, so they are now stray folders: after the start, see `blumfeld cluster strays`")
 	}
-	return o.setAside(out) // last, so that the node refuses to start after an interruption
+	return o.setAside(out) // last, so that an interruption cannot let the logs into the cluster
 }

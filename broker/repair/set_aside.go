@@ -16,8 +16,8 @@ type Files struct {
 	Exist    func(dir string) bool
 	SetAside func(dir string) (kept string, err error)
 	Read     func(ctx context.Context, dir string, nodeID int32, logger *slog.Logger, read func(store.Store) error) error
-	RanApart func(dir string) bool // see ResetForked
 
+	Forked   bool   // see ResetForked
 	TakeOver bool   // the user wants this cluster to own the bucket
 	Cluster  string // the user's choice among the clusters in the bucket
 }

@@ -191,11 +191,6 @@ func (o ForceOptions) build(ctx context.Context, work string, old *identity, me 
 		}
 	}
 	id.Origin.Replaces = append(old.Origin.Replaces, old.Origin.Cluster)
-	if !RanApart(o.Dir) && (len(old.Former) == 0 || hasMark(o.Dir, unusedMark)) {
-		if err := remember(markPath(work, unusedMark)); err != nil {
-			return err
-		}
-	}
 	return cmp.Or(atomicfile.SyncDir(datadir.ToSnapDir(work)), id.write(work))
 }
 

@@ -303,7 +303,4 @@ func TestCopyFromBeforeGrowthWithLongerLog(t *testing.T) {
 	putOnce(t, c.store(2), "l", []byte("w"))
 	c.nodes[1].opts.Dir = longer
 	refuses(t, c.nodes[1].opts, "more voters")
-	if !RanApart(longer) || RanApart(c.nodes[2].opts.Dir) {
-		t.Error("the copy, and only the copy, has run apart")
-	}
 }

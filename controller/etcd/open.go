@@ -95,9 +95,6 @@ func Open(ctx context.Context, opts Options) (*Store, error) {
 		return nil, err
 	}
 	s.lock = lock
-	if err := markUsed(opts.Dir); err != nil {
-		return nil, errors.Join(err, s.Close())
-	}
 	return s, nil
 }
 

@@ -72,13 +72,13 @@ var errCopy = errors.New("recover-quorum has made this node the only controller,
 // checkSuccession returns errCopy if a voter that Force has given up has a leader. The disk remembers this: otherwise a service manager
 // would start the copy again and again, until the real cluster is down for a moment.
 func (p *peers) checkSuccession(ctx context.Context) error {
-	id, mark := p.identity.Load(), markPath(p.dir, refutedMark)
+	id, mark := p.identity.Load(), filepath.Join(datadir.ToMemberDir(p.dir), "refuted")
 	if len(id.Former) == 0 {
 		return nil
 	}
 	refusal := fmt.Errorf("metadata store: %w, with the voters %s; for a drill, use a network that does not reach them; "+
 		"to replace that cluster, stop all its nodes; in both cases run recover-quorum here again; "+
-		"if the command was a mistake, `blumfeld reset-metadata --replace` lets this node return",
+		"if the command was a mistake, `blumfeld reset-metadata --replace` lets this node return; add --forked if it has served since",
 		errCopy, describe(id.Former))
 	if _, err := os.Stat(mark); err == nil {
 		return refusal
@@ -91,46 +91,18 @@ func (p *peers) checkSuccession(ctx context.Context) error {
 	return nil
 }
 
-// Marks are empty files that go with the member's folder.
-const (
-	unusedMark    = "unused"    // no broker has run on the result of Force
-	refutedMark   = "refuted"   // see errCopy
-	overtakenMark = "overtaken" // see errOvertaken
-)
-
-func markPath(dir, name string) string { return filepath.Join(datadir.ToMemberDir(dir), name) }
-
-func hasMark(dir, name string) bool {
-	_, err := os.Stat(markPath(dir, name))
-	return err == nil
-}
-
-// RanApart reports whether a stopped member has found its cluster working without it, and can have served as its own majority before.
-func RanApart(dir string) bool {
-	id, _ := readIdentity(dir)
-	forced := id != nil && len(id.Former) > 0 // a mark outlasts other files that are copied over these
-	return hasMark(dir, overtakenMark) || forced && hasMark(dir, refutedMark) && !hasMark(dir, unusedMark)
-}
-
-func markUsed(dir string) error {
-	if !hasMark(dir, unusedMark) {
-		return nil
-	}
-	return cmp.Or(os.Remove(markPath(dir, unusedMark)), atomicfile.SyncDir(datadir.ToMemberDir(dir)))
-}
-
 func remember(mark string) error {
 	return cmp.Or(os.WriteFile(mark, nil, 0o600), atomicfile.SyncDir(filepath.Dir(mark)))
 }
 
-var errOvertaken = errors.New("metadata store: this disk is from before the cluster got more voters; bring back its newest disk, or " +
-	"`blumfeld reset-metadata --replace` lets this node return")
+var errOvertaken = errors.New("metadata store: this disk is from before the cluster got more voters; if it has not served since it was copied, " +
+	"`blumfeld reset-metadata --replace` lets it return with its logs; otherwise add --forked")
 
 // checkOvertaken refuses a member that has the only vote in its own files, while other voters of its cluster have a leader and later
-// votes. Such a member elects itself. So its logs can have forked.
+// votes. Such a member elects itself. So its logs can have forked, and only the user knows whether they did.
 func (s *Store) checkOvertaken(ctx context.Context) error {
 	p := s.peers
-	mark := markPath(p.dir, overtakenMark)
+	mark := filepath.Join(datadir.ToMemberDir(p.dir), "overtaken")
 	if !p.managed || len(p.identity.Load().Voters) == 1 {
 		return nil
 	}

@@ -85,7 +85,7 @@ func actions() []action {
 			pick: func(p *plan) bool {
 				return len(p.controllers()) > 2 && p.harmed == 0 && p.some(p.controllers(), 2) && set(&p.due, true)
 			}},
-		// A needless recover-quorum: the node is cut off, both halves take writes, and then it meets the others.
+		// A needless recover-quorum: the node is cut off, both halves take writes, and then it returns.
 		{usage: "secede NODE", do: each((*world).secede)},
 
 		{usage: "empty NODE", weight: 2, do: each((*world).empty),

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -133,8 +134,12 @@ func (a *adviser) revive(nodes ...*node) {
 			a.readmit(n)
 			words, _, _ = strings.Cut(words, forgottenJoin)
 			words, _, outgrown := strings.Cut(words, "if the cluster works with other voters")
-			if outgrown && len(except(a.voters, struct{ ID int }{n.id})) > 0 {
-				words = resetAdvice
+			outgrown = outgrown && len(except(a.voters, struct{ ID int }{n.id})) > 0
+			if outgrown && n.copyRan {
+				words = resetAdvice + " --forked"
+			} else if outgrown {
+				a.must(os.RemoveAll(n.path("cluster")))
+				n.stale, words = true, "--join"
 			} else if strings.Contains(words, "another directory") && n.reinstalled && !(n.unjoined && strings.Contains(words, resetAdvice)) {
 				a.Advice = append(a.Advice, "last words: another directory")
 				a.must(a.empty(n))
@@ -152,7 +157,7 @@ func (a *adviser) revive(nodes ...*node) {
 			}
 			if strings.Contains(words, resetAdvice) {
 				a.Advice = append(a.Advice, "last words: reset-metadata")
-				a.reset(n)
+				a.reset(n, strings.Contains(words, "--forked") && (n.copyRan || n.unjoined))
 			} else if strings.Contains(words, "--join") || strings.Contains(words, "token") {
 				a.Advice = append(a.Advice, "last words: join")
 				_ = a.join(n)

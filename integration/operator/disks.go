@@ -89,6 +89,7 @@ func (w *world) putBack(n *node) error {
 		n.reinstalled, n.unjoined = n.forced, n.forced
 	}
 	err = errors.Join(err, w.start(n))
+	n.copyRan = n.running() || n.process != nil && n.process.Stdout() != ""
 	// A copy that knows no address of a running member serves until one calls it. Only then does law (b) hold.
 	known, _ := os.ReadFile(n.path("cluster/node.json"))
 	others := filter(except(w.members(), n), (*node).running)

@@ -31,6 +31,7 @@ type node struct {
 	forced      bool  // the operator has made it a second cluster
 	stale       bool  // it or its cluster has begun anew, so it must join again
 	reinstalled bool
+	copyRan     bool // it has not refused the last disk that was put back
 	unjoined    bool // its disk is a copy from before the first join
 	replaced    bool // its disk, since the last check
 	draining    bool

@@ -189,12 +189,12 @@ func (w *world) resume(survivor *node) {
 const resetAdvice = "blumfeld reset-metadata --replace"
 
 // reset follows resetAdvice. What fails here shows in the next status.
-func (w *world) reset(n *node) {
+func (w *world) reset(n *node, forked bool) {
 	args := []string{"reset-metadata", "--replace"}
-	if n.unjoined || n.forced {
-		args = append(args, "--join", w.addresses(except(w.members(), n)))
+	if forked {
+		args = append(args, "--forked")
 	}
-	if out, _ := w.runOn(n, args...); strings.Contains(out, "stray folders") {
+	if out, err := w.runOn(n, args...); err == nil && forked {
 		w.lostLast = true // the transactions of its half are no longer served
 		n.stale, n.unjoined = n.stale || strings.Contains(out, "--join"), false
 	}
@@ -230,9 +230,7 @@ func (w *world) secede(n *node) error {
 	}))
 	w.must(w.kill(n))
 	w.repair(n)
-	if !w.script.Setup.Static { // it has removed the others, so they cannot stop it
-		w.reset(n)
-	}
+	w.reset(n, true)
 	n.outside, n.forced = false, false
 	return w.start(n)
 }
