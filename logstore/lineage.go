@@ -273,6 +273,7 @@ func (l *Log) recoverLineage(f *folder) error {
 	}
 	recovered, mustSave := saved.Recover(trusted, end, runs, l.dir.newTermID)
 	l.restoreTerms(recovered)
+	l.SetHighWatermark(saved.Committed(l.highWatermark.Load(), trusted, runs))
 	if err := l.renewCopies(f); err != nil || !mustSave {
 		return err
 	}

@@ -2,6 +2,7 @@ package logstore
 
 import (
 	"cmp"
+	"math/rand/v2"
 	"testing"
 
 	"blumfeld/internal/lineage"
@@ -65,5 +66,33 @@ func TestLineageOutlivesManifest(t *testing.T) {
 	sure(0, cmp.Or(l.dir.Close(), mem.Remove("/data/"+manifestFile)))
 	if agreed, next := lineage.Compare(openWithLineage(t, mem).Lineage(), before); agreed != base || base == 0 || next != lineage.Unknown {
 		t.Errorf("the log agrees with itself up to offset %d (%d), and its last segment begins at %d", agreed, next, base)
+	}
+}
+
+// A power failure can bring back truncated records, below a high watermark that was saved for their successors.
+func TestTruncatedRecordsReturnUncommitted(t *testing.T) {
+	mem := vfs.NewMem((&clock{startMs}).now)
+	l := openWithLineage(t, mem)
+	for range 2 {
+		sure(l.AppendAsLeader(records(1, startMs, "a"), 1))
+	}
+	sure(0, cmp.Or(l.Flush(), l.TruncateTo(1)))
+	sure(l.AppendAsLeader(records(1, startMs, "b"), 2))
+	l.SetHighWatermark(2)
+	sure(0, l.dir.save(l))
+	returned := 0
+	for seed := range uint64(30) {
+		after := openWithLineage(t, mem.CrashClone(rand.New(rand.NewPCG(seed, 0))))
+		at := after.Offsets()
+		want := at.LogEnd
+		if epoch, _ := after.EpochAt(1); at.LogEnd == 2 && epoch == 1 {
+			want, returned = 1, returned+1
+		}
+		if at.HighWatermark != want {
+			t.Errorf("seed %d: the offsets are %+v, want the high watermark %d", seed, at, want)
+		}
+	}
+	if returned == 0 {
+		t.Error("no power failure has undone the truncation")
 	}
 }

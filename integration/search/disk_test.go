@@ -92,6 +92,7 @@ func (l openLog) recoverLineage(found manifest) {
 			runs = append(runs, lineage.Run{Epoch: e.Epoch, Start: e.Start, End: end})
 		}
 	}
+	l.SetHighWatermark(found.terms.Committed(l.highWatermark, trusted, runs))
 	var mustSave bool
 	if l.terms, mustSave = found.terms.Recover(trusted, l.end, runs, l.w.newID); mustSave {
 		l.save()

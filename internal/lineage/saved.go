@@ -74,6 +74,15 @@ func (s Saved) Recover(trusted, end int64, runs []Run, newID func() ID) (_ Saved
 	return Saved{next, s.Open}, mustSave
 }
 
+// Committed limits a high watermark that was saved with s. A power failure can have brought back other batches than it was meant for.
+func (s Saved) Committed(highWatermark, trusted int64, runs []Run) int64 {
+	proven := s.proves(trusted, runs)
+	if !s.Open || s.Lineage.At(proven).Recovered || len(runs) == 0 || proven >= runs[len(runs)-1].End {
+		return highWatermark
+	}
+	return min(highWatermark, proven)
+}
+
 // proves returns the offset below which the lineage holds.
 func (s Saved) proves(trusted int64, runs []Run) int64 {
 	if !s.Open || s.Lineage == "" {
