@@ -2,9 +2,11 @@ package sim
 
 import (
 	"cmp"
+	"path/filepath"
 	"slices"
 
 	"blumfeld/controller/metadata"
+	"blumfeld/logstore/vfs"
 	"blumfeld/protocol/batch"
 )
 
@@ -184,10 +186,28 @@ func (p *process) checkStrays() {
 	strays, err := p.dir.Strays()
 	p.c.must(err)
 	for _, s := range strays {
-		if h := p.c.histories[place{s.TopicID, s.Partition}]; s.Cut && h != nil && !h.unclean && h.rewinds == 0 {
+		if h := p.c.histories[place{s.TopicID, s.Partition}]; s.Cut && h != nil && !h.unclean && h.rewinds == 0 && !p.isSpliced(s.Folder) {
 			p.c.fail("broker %d keeps the stray %s, although all elections were clean", p.node.id, s.Folder)
 		}
 	}
+}
+
+// isSpliced reports whether a power failure can have brought back truncated records before those of a later epoch. A follower cannot tell
+// such a log from one of another history.
+func (p *process) isSpliced(stray string) bool {
+	folder, epochs := filepath.Join(dataDir, stray), make(map[int32]bool)
+	files, err := p.node.disk.ReadDir(folder)
+	p.c.must(err)
+	for _, f := range files {
+		if filepath.Ext(f.Name) == ".log" {
+			records, err := vfs.ReadFile(p.node.disk, filepath.Join(folder, f.Name), 1<<20)
+			p.c.must(err)
+			for _, k := range p.c.split(records) {
+				epochs[batch.Batch(k.bytes).LeaderEpoch()] = true
+			}
+		}
+	}
+	return p.node.lostPower && len(epochs) > 1
 }
 
 // checkHolders checks that each replica that could become leader has all committed records.

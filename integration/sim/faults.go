@@ -114,7 +114,7 @@ func (c *cluster) cause(kind Fault, n *node) {
 		disk := n.disk
 		p.kill()
 		if kind == PowerLoss {
-			n.lossy, n.disk = true, disk.CrashClone(c.rng)
+			n.lossy, n.lostPower, n.disk = true, true, disk.CrashClone(c.rng)
 		} else {
 			c.replaceDisk(n)
 		}

@@ -36,12 +36,13 @@ type node struct {
 	lossy bool
 	// abrupt is true from the end of a process without a clean shutdown until the metadata shows that the broker has returned. The
 	// controller cannot know whether such a broker has lost records.
-	abrupt   bool
-	away     time.Duration   // no broker starts before this time, unless the faults end
-	lostLogs bool            // the node has ever lost more than unflushed records
-	copy     *vfs.Mem        // the disk at an earlier time
-	ends     map[place]int64 // the end of each log at the end of the last process
-	outage   outage
+	abrupt    bool
+	away      time.Duration   // no broker starts before this time, unless the faults end
+	lostPower bool            // ever
+	lostLogs  bool            // the node has ever lost more than unflushed records
+	copy      *vfs.Mem        // the disk at an earlier time
+	ends      map[place]int64 // the end of each log at the end of the last process
+	outage    outage
 
 	otherStore *buckettest.Mem // nil while it has the cluster's
 }
