@@ -24,6 +24,8 @@ type history struct {
 	end   int64 // all records below this offset are committed
 	// cleaned is an offset that no cleaning of any replica has passed.
 	cleaned int64
+	// cleanedEarly is the same for the cleanings that may have used a marker which was not committed yet.
+	cleanedEarly int64
 	// batches has the committed batches in order of their offsets.
 	batches []known
 	// offsets has the base offset of each committed batch, by producer id and sequence number.

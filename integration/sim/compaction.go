@@ -85,8 +85,13 @@ func (p *process) clean() {
 	p.c.touched(p) // the history needs the committed batches before compaction changes them
 	var logs []*logstore.Log
 	for _, partition := range p.hosted() {
-		h := p.c.histories[partition.place]
-		h.cleaned = max(h.cleaned, partition.Log().Offsets().LastStable)
+		h, at := p.c.histories[partition.place], partition.Log().Offsets()
+		h.cleaned = max(h.cleaned, at.LastStable)
+		if at.HighWatermark < at.LogEnd && at.LastStable > max(h.cleanedEarly, partition.Log().CleanedTo()) {
+			if _, stable := h.readCommitted(h.end); at.LastStable > stable {
+				h.cleanedEarly = at.LastStable
+			}
+		}
 		logs = append(logs, partition.Log())
 	}
 	o := logstore.CleanerConfig{DedupeBufferBytes: p.c.compaction.keyBytes, LoadFactor: 0.9, MaxBytesPerSecond: math.MaxFloat64}
@@ -220,6 +225,8 @@ func (p *process) compareTables() {
 			c.fail("broker %d cannot read %s: %v", p.node.id, c.name(h.at), err)
 		case at.LastStable > stable && at.HighWatermark < at.LogEnd:
 			// After a restart, a marker above the high watermark no longer holds the last stable offset back, as in Kafka.
+		case at.LastStable > stable && stable < h.cleanedEarly:
+			// Compaction has then removed the first batch of that transaction. Its outcome is decided, even if the marker was truncated.
 		case at.LastStable != stable:
 			c.fail("broker %d: the last stable offset of %s is %d, want %d", p.node.id, c.name(h.at), at.LastStable, stable)
 		case stable >= h.cleaned && !maps.Equal(got, want):
