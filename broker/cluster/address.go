@@ -42,6 +42,7 @@ func (j *Joinable) settleAddress(ctx context.Context, c *controller.Controller) 
 		if err := j.arrive(ctx); err != nil {
 			return err
 		}
+		now, _ = j.keyring.Me()
 	}
 	// Metadata that has gone back can have an earlier address than the roster.
 	if row, _ := c.Image().Member(j.id); j.hasMoved() || row.Key == now.Key && row != now.Row() {

@@ -2,6 +2,7 @@ package join
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -11,17 +12,23 @@ import (
 // recoveryLeap is half of what recover-quorum adds to the revision.
 const recoveryLeap = 500_000_000
 
-// hear takes the roster of another node. After recover-quorum a roster is newer than all others, but it can come from a copy of a disk.
-// So it counts only if the known voters have no working majority.
+// hear takes the roster of another node. The revision alone does not prove two claims, so a working majority of the known voters refutes them.
+// A roster from recover-quorum can come from a copy of a disk. One without this node can be from before the metadata went back.
 func (k *Keyring) hear(ctx context.Context, n network.Network, r Roster) {
-	if known := k.Roster(); r.Revision < known.Revision+recoveryLeap || !k.majorityWorks(ctx, n, known) {
+	s, me := k.standing.Load(), keyOf(k.key.Load().Public())
+	recovered := func(r Roster) bool { return r.Revision >= s.roster.Revision+recoveryLeap }
+	claims := recovered
+	if !recovered(r) && !slices.Contains(s.roster.Voters, s.id) { // a voter would be its own witness
+		claims = func(r Roster) bool { return !r.has(me) }
+	}
+	if r.Revision > s.roster.Revision && (!claims(r) || !k.majorityDenies(ctx, n, s.roster, claims)) {
 		k.learn(r)
 	}
 }
 
-// majorityWorks reports whether most voters run without a recovery, and one of them has finished its start. Voters that have all just
-// started are the lost majority that returns.
-func (k *Keyring) majorityWorks(ctx context.Context, n network.Network, known Roster) bool {
+// majorityDenies reports whether most voters run with a roster that does not make a claim, and one of them has finished its start. Voters
+// that have all just started are the lost majority that returns.
+func (k *Keyring) majorityDenies(ctx context.Context, n network.Network, known Roster, claims func(Roster) bool) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connectTime) // the caller's haste must not look like silence
 	defer cancel()
 	var present atomic.Int32
@@ -30,7 +37,7 @@ func (k *Keyring) majorityWorks(ctx context.Context, n network.Network, known Ro
 	for _, v := range known.VotingMembers() {
 		asking.Go(func() {
 			out, other, err := exchange(ctx, n, v.Address(), k.ClientTLS(members), request{Op: opRoster})
-			if err != nil || keyOf(other.PublicKey) != v.Key || out.Roster == nil || out.Roster.Revision >= known.Revision+recoveryLeap {
+			if err != nil || keyOf(other.PublicKey) != v.Key || out.Roster == nil || claims(*out.Roster) {
 				return
 			}
 			present.Add(1)

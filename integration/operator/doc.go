@@ -4,7 +4,7 @@
 //   - (a) An acknowledged record that some disk still has is served, or kept and named, until deletion or compaction removes it or the
 //     operator accepts its loss. Committed offsets and schemas count as records.
 //   - (b) Two halves of a cluster that can reach each other never both acknowledge writes, unless the operator has forced that. An old
-//     disk that knows no member may do so until one calls it.
+//     disk that knows no member, or was cut off, may do so until one calls it.
 //   - (c) If the status is well, every partition takes a write and serves its records.
 //   - (d) If it is not well, following its advice makes it well.
 //   - (e) The records of a tiered topic move to the bucket, where no loss of disks and no election excuses them. A drill serves them too.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 )
 
 // addFaults adds rules that end by themselves, because a node that hangs or is cut off could not be told to clear them.
@@ -62,6 +63,9 @@ func (w *world) repair(nodes ...*node) (broken bool) {
 			w.must(errors.Join(w.site.Unblock(link[0], link[1], brokerPort), w.site.Unblock(link[0], link[1], controllerPort)))
 		}
 		w.cuts = except(w.cuts, links...)
+		if len(links) > 0 && slices.ContainsFunc(w.members(), func(m *node) bool { return m.replaced }) {
+			w.contactBy = time.Now().Add(thinkTime)
+		}
 	}
 	return broken
 }

@@ -78,8 +78,9 @@ type world struct {
 	wentBack  bool     // records or metadata may have been destroyed at some time
 	audited   *reading // nil if a step has followed
 
-	load     load
-	receipts []receipt // since the operator last changed something
+	load      load
+	contactBy time.Time // until then, an old disk may not have heard from the nodes that were cut off
+	receipts  []receipt // since the operator last changed something
 	// Since the last audit, the last copy of a record or the newest metadata may have been destroyed.
 	lostLast, lostMetadata bool
 	doubts                 doubts
@@ -223,7 +224,7 @@ func (w *world) note(step Step, err error) {
 func (w *world) round(limit time.Duration) error {
 	receipts, err := w.load.round(w.ctx, w.targets(), limit)
 	w.logf("load: %d records acknowledged; errors: %s", len(receipts), strings.ReplaceAll(fmt.Sprint(err), "\n", "; "))
-	if len(w.cuts) == 0 {
+	if len(w.cuts) == 0 && time.Now().After(w.contactBy) {
 		w.receipts = append(w.receipts, receipts...)
 		w.must(split(w.receipts))
 	}
