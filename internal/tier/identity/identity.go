@@ -17,6 +17,8 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -109,6 +111,9 @@ func (p *Prover) step(ctx context.Context) (looked bool, err error) {
 	}
 	before := image.TierProof(p.o.NodeID)
 	proof := before.Next(id, p.o.Address, sight)
+	if me, _ := image.Node(p.o.NodeID); before.Standing == tier.Asking && proof.Standing == tier.Shares && writtenAt(id.Object) < me.ModRevision {
+		proof = tier.Proof{}.Next(id, p.o.Address, sight) // it answers an earlier question, so a copy can have it
+	}
 	if proof != before {
 		if image, err = p.o.Controller.ProveTier(ctx, id, id, proof); err != nil || image.TierIdentity() != id {
 			return false, err
@@ -218,4 +223,10 @@ func (p *Prover) write(ctx context.Context, image *metadata.Image, store string)
 	}
 	_, err := p.o.Controller.ProveTier(ctx, image.TierIdentity(), next, tier.Proof{Standing: tier.Shares, Store: next.Store, Address: p.o.Address})
 	return err
+}
+
+// writtenAt returns the revision of the metadata that the writer of an object had seen.
+func writtenAt(object string) int64 {
+	revision, _ := strconv.ParseInt(object[strings.LastIndexByte(object, '-')+1:], 10, 64)
+	return revision
 }

@@ -3,6 +3,7 @@ package identity
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"log/slog"
 	"testing"
 	"time"
@@ -142,4 +143,28 @@ func TestCopyDoesNotReplaceTheStoreOfABrokerThatIsDown(t *testing.T) {
 			}
 		})
 	}
+}
+
+// An object is in the store before the metadata names it, so a copy from before the question can have it.
+func TestObjectFromBeforeTheQuestionProvesNothing(t *testing.T) {
+	s, ctx := newSite(t, 1), t.Context()
+	other := s.controller(2)
+	_, err := other.RegisterBroker(ctx, metadata.Broker{ID: 2})
+	s.must(err)
+	p := New(Options{NodeID: 1, Controller: s.ctl, Bucket: s.objects, Address: "here", Now: time.Now, Logger: slog.New(slog.DiscardHandler)})
+	answer := func(object string, want tier.Standing) {
+		image, err := other.Sync(ctx)
+		s.must(err)
+		s.must(tier.WriteJSON(ctx, s.objects, tier.IdentityKey(image.ClusterID(), object), "s"))
+		_, err = other.ProveTier(ctx, image.TierIdentity(), tier.Identity{Store: "s", Object: object}, tier.Proof{Standing: tier.Shares, Store: "s"})
+		s.must(err)
+		_, err = s.ctl.Sync(ctx)
+		s.must(errors.Join(err, p.Step(ctx)))
+		if got := s.ctl.Image().TierProof(1); got.Standing != want {
+			t.Fatalf("after the object %s the proof is %+v, want the standing %d", object, got, want)
+		}
+	}
+	answer("0-2-1", tier.Asking)
+	answer("0-2-2", tier.Asking)
+	answer(fmt.Sprint("0-2-", s.ctl.Image().Revision()), tier.Shares)
 }
