@@ -84,6 +84,7 @@ type Node struct {
 	Broker          // only the id, if the cluster does not tell more
 	State           BrokerState
 	Replicas, Leads int
+	Fenced          bool `json:"-"` // then it is registered, even if it has no address for this listener
 }
 
 // Layout has all brokers, also the dead ones, and all topics.
@@ -141,7 +142,7 @@ func (c *Client) LayoutOf(ctx context.Context, m *Metadata) (*Layout, error) {
 	}
 	for _, b := range out.(*kmsg.DescribeClusterResponse).Brokers {
 		if b.IsFenced {
-			node(Broker{b.NodeID, b.Host, b.Port, text(b.Rack)}, Down)
+			node(Broker{b.NodeID, b.Host, b.Port, text(b.Rack)}, Down).Fenced = true
 		}
 	}
 	for _, b := range c.brokers {

@@ -127,7 +127,7 @@ func up(n *admin.Node) bool { return n.State == admin.Up }
 // awaited reports whether a broker has not registered since restore or recover.
 func awaited(n *admin.Node) bool { return n.Port < 0 }
 
-func registered(n *admin.Node) bool { return n.Port != 0 }
+func registered(n *admin.Node) bool { return n.Port != 0 || n.Fenced }
 
 // dead reports whether a broker is fenced and does not answer.
 func (f Facts) dead(n *admin.Node) bool { return n.State == admin.Down && !awaited(n) && !f.runs(n.ID) }

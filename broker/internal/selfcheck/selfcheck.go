@@ -117,7 +117,7 @@ func (b *Broker) Facts(sees Sees) status.Facts {
 	for _, known := range image.Brokers() {
 		n := &admin.Node{Broker: admin.Broker{ID: known.ID}, State: admin.Up}
 		if known.Fenced {
-			n.State = admin.Down
+			n.State, n.Fenced = admin.Down, true
 		}
 		if known.Awaited() {
 			n.Port = -1
