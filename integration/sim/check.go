@@ -357,9 +357,11 @@ func (h *history) lastResort(c *cluster, image *metadata.Image, last, next metad
 		c.fail("%s: broker %d has lost its disk and becomes the leader, but other replicas may have records: %+v", c.name(h.at), next.Leader, next)
 		return
 	}
+	// If the only complete replica is an old copy, even a log that is long enough can have other records.
+	outsider := c.onlyVictim != nil && next.Leader != c.onlyVictim.id && slices.Equal(last.Crashed, []int32{c.onlyVictim.id})
 	if !h.trusts(c.node(next.Leader)) || h.pointer.Start >= max(h.end, 1) { // if all records are deleted, any log may win
 		h.rewind(c)
-	} else if end, ok := c.node(next.Leader).end(h.at); !ok || end < h.end || c.node(next.Leader).lossy {
+	} else if end, ok := c.node(next.Leader).end(h.at); !ok || end < h.end || c.node(next.Leader).lossy || outsider {
 		if c.onlyVictim != nil && slices.ContainsFunc(last.Crashed, func(id int32) bool { return id != c.onlyVictim.id && c.node(id).ends[h.at] >= h.end }) {
 			c.fail("%s: broker %d becomes the leader without all committed records, although one of %v has them", c.name(h.at), next.Leader, last.Crashed)
 		}
