@@ -221,7 +221,11 @@ func (c *cluster) checkProducers() {
 func (c *cluster) tierSettled() error {
 	t, named := c.tiering, make(map[string]bool)
 	for _, h := range c.living() {
-		local := c.node(h.state.Leader).process.partition(h.at).Log().Offsets()
+		leader := c.node(h.state.Leader).process.partition(h.at)
+		if leader == nil {
+			return fmt.Errorf("the leader of %s has not opened it", c.name(h.at))
+		}
+		local := leader.Log().Offsets()
 		stable := local.LastStable
 		if h.rewinds > 0 && stable == local.LogStart && stable <= h.start { // old metadata has forgotten a deletion, and no record waits
 			stable = 0
