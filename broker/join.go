@@ -116,7 +116,7 @@ func Enter(ctx context.Context, c Config) error {
 	case hasMetadata && !joined && (clusterID == "" || !c.wasInCluster()):
 		return fmt.Errorf("--join: %s has the data of a broker that has run alone, which cannot be merged into a cluster: "+
 			"give this node another directory with --log-dirs; if this is a member's disk from before the first join, "+
-			"and the cluster works without it, run `blumfeld reset-metadata --replace --forked`", c.Values.MetadataDir())
+			"and the cluster works without it, run `blumfeld reset-metadata --replace --forked` with the same flags", c.Values.MetadataDir())
 	case len(n.Addresses) == 0:
 		return fmt.Errorf("--join %s is this node's own address: name a broker of the cluster", own)
 	}

@@ -210,7 +210,8 @@ func (s *Service) admit(ctx context.Context, in request, client *x509.Certificat
 	if k.Joined() {
 		me, _ = k.Me()
 		if r := k.Roster(); r.Revision > c.Image().Age() && !r.has(node.Key) { // the grant would have a roster without the newcomer
-			return nil, errors.New("a member has seen newer metadata than the voters have: first let all members reach them")
+			return nil, errors.New("a member has seen newer metadata than the voters have: first let all members reach them, " +
+				"or if that member has lost its disk, use recover-quorum")
 		}
 	} else if me.Host == "" {
 		me.Host = in.Dialed

@@ -33,6 +33,9 @@ func ResetMetadata(o Options, out io.Writer) error {
 // become strays. Lineages would mend them on a follower. But their epochs and producer ids come from other metadata, so they must never
 // count in an election. Only the user knows which half is the cluster.
 func ResetForked(o Options, out io.Writer) (err error) {
+	if len(o.Values.Voters()) == 1 && len(o.Values.UnnamedControllers()) == 0 {
+		return errors.New("the properties name no other controller from which this node could copy the metadata")
+	}
 	if !o.Files.Replace {
 		return errors.New("this node would give up its metadata, and its logs would become stray folders: " +
 			"if the cluster works without it, run the command again with --replace")
