@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"fmt"
 	"io"
 
 	"blumfeld/broker/config"
@@ -48,9 +47,6 @@ func ResetMetadata(c Config, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if c.MetadataFiles.Forked {
-		return c.resetForked(k, out)
-	}
 	if k.Joined() {
 		o.Members = k.Roster().Voters
 	}
@@ -58,18 +54,6 @@ func ResetMetadata(c Config, out io.Writer) error {
 		return err
 	}
 	return c.folder().UnmarkRecovered()
-}
-
-func (c Config) resetForked(k *join.Keyring, out io.Writer) error {
-	if err := repair.ResetForked(c.repairOptions(), out); err != nil {
-		return err
-	}
-	if c.Values.ListsControllers() || k.Joined() && !k.OnlyVoter() {
-		fmt.Fprintln(out, "start this node: it copies the metadata and its replicas from the others")
-		return c.folder().UnmarkRecovered()
-	}
-	fmt.Fprintln(out, "start this node with --join and a new token: it keeps its id, and copies its replicas from the others")
-	return c.folder().Leave()
 }
 
 // ForceOptions are the argument of Config.ForceVoter.

@@ -23,7 +23,7 @@ type command struct {
 
 // cobra returns the subcommand for the tree of commands. It has the flags of a broker.
 func (c command) cobra(in *call.Call, f *flags) *cobra.Command {
-	files, run := broker.MetadataFiles{Exist: etcd.HasMetadata, SetAside: etcd.SetAside, Read: etcd.ReadStopped}, c.run
+	files, run := broker.MetadataFiles{Exist: etcd.HasMetadata, SetAside: etcd.SetAside, Read: etcd.ReadStopped, LedClusters: etcd.LedClusters}, c.run
 	c.run = func(ctx context.Context, node broker.Config, args []string, out io.Writer) error {
 		node.MetadataFiles = files
 		return run(ctx, node, args, out)
@@ -45,7 +45,7 @@ func (c command) cobra(in *call.Call, f *flags) *cobra.Command {
 		cmd.Flags().BoolVar(&files.TakeOver, "take-over", false, "with --tier: this cluster owns the bucket from now on, and its former owner only reads it")
 	}
 	if c.name == "reset-metadata" {
-		cmd.Flags().BoolVar(&files.Forked, "forked", false, "this node has served apart from its cluster: turn all its logs into stray folders")
+		cmd.Flags().BoolVar(&files.Forked, "forked", false, "this node has served apart from its cluster: turn all its logs into stray folders, if that cluster answers; a joined node needs --join and a token")
 	}
 	if c.name == "recover" {
 		cmd.Flags().StringVar(&files.Cluster, "from-cluster", "", "with --tier: the `ID` of the cluster, if the bucket has several")
@@ -73,7 +73,10 @@ func commands() []command {
 				return broker.Recover(ctx, c, out)
 			}},
 		{"reset-metadata", "", "let this controller copy the metadata again, after a restore on another one, or where an error names this command", 0, 0,
-			func(_ context.Context, c broker.Config, _ []string, out io.Writer) error {
+			func(ctx context.Context, c broker.Config, _ []string, out io.Writer) error {
+				if c.MetadataFiles.Forked {
+					return broker.ResetForked(ctx, c, out)
+				}
 				return broker.ResetMetadata(c, out)
 			}},
 		{"recover-quorum", "[ID]", "make this controller the only one after the majority is lost; without its ID, only explain", 0, 1,

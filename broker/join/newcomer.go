@@ -171,7 +171,6 @@ func (n Newcomer) check(h *hello, address string) error {
 	return nil
 }
 
-// join gives the secret to the first node that has the key of the authority.
 func (n Newcomer) join(ctx context.Context, settings *tls.Config, key *ecdsa.PrivateKey, h *hello, asked string, made []milestone) error {
 	if h.ClusterID == "" && n.ClusterID != "" {
 		return fmt.Errorf("%s: %w", asked, errStarting)
@@ -181,6 +180,17 @@ func (n Newcomer) join(ctx context.Context, settings *tls.Config, key *ecdsa.Pri
 		return final{err}
 	}
 	defer answerProbes(sockets, settings)()
+	out, err := n.askVoter(ctx, settings, h, asked, request{
+		Op: opJoin, Secret: n.Token.secret, Self: n.Self, Replaced: n.Replaced, Format: metadata.NewestFormat, Milestones: made,
+	})
+	if err != nil {
+		return err
+	}
+	return n.accept(out, key, h)
+}
+
+// askVoter sends a request with the secret only to nodes that have the key of the authority.
+func (n Newcomer) askVoter(ctx context.Context, settings *tls.Config, h *hello, asked string, in request) (response, error) {
 	errNoVoter := errors.New("it is not a voter")
 	settings = settings.Clone()
 	settings.VerifyConnection = func(state tls.ConnectionState) error {
@@ -196,12 +206,10 @@ func (n Newcomer) join(ctx context.Context, settings *tls.Config, key *ecdsa.Pri
 		if i > 0 && (address == asked || address == own) {
 			continue
 		}
-		out, _, err := exchange(ctx, n.Network, address, settings, request{
-			Op: opJoin, Secret: n.Token.secret, Self: n.Self, Dialed: hostOf(address), Replaced: n.Replaced, Format: metadata.NewestFormat,
-			Milestones: made,
-		})
+		in.Dialed = hostOf(address)
+		out, _, err := exchange(ctx, n.Network, address, settings, in)
 		if err == nil {
-			return n.accept(out, key, h)
+			return out, nil
 		}
 		if !errors.Is(err, errNoVoter) {
 			failure = fmt.Errorf("%s: %w", printable(address), err)
@@ -210,7 +218,7 @@ func (n Newcomer) join(ctx context.Context, settings *tls.Config, key *ecdsa.Pri
 			break
 		}
 	}
-	return failure
+	return response{}, failure
 }
 
 func (n Newcomer) accept(out response, key *ecdsa.PrivateKey, h *hello) error {

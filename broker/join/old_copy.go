@@ -97,7 +97,7 @@ func (k *Keyring) CheckHistory() error {
 	}
 	return fmt.Errorf("this disk is from before node %d at %s got its place in the cluster: bring back the newest disk. "+
 		"If that is lost, and if the cluster works with other voters, move the folder `cluster` away, and start this node with --join and a token; "+
-		"but if it has served from this copy, run `blumfeld reset-metadata --replace --forked` in place of that move. "+
+		"but if it has served from this copy, run `blumfeld reset-metadata --replace --forked` with those flags in place of that move. "+
 		"Without other voters, stop all nodes, and run `blumfeld restore FILE` or `blumfeld recover` on node %[1]d, "+
 		"or if that node is gone for good, `blumfeld recover-quorum %[3]d` on this one",
 		s.later.NodeID, printable(s.later.Address()), s.id)

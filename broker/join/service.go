@@ -41,6 +41,9 @@ type Service struct {
 // answerTime leaves the client time to read the answer.
 const answerTime = exchangeTime - 2*time.Second
 
+// foreignCertificate is also what each version answers to a newcomer's request that it does not know.
+const foreignCertificate = "the certificate is not that of a node of this cluster"
+
 var errStarting = errors.New("the node has no contact with a majority of the voters yet")
 
 // Serve answers the request on a connection for which [Serves] is true. The caller closes it.
@@ -73,6 +76,8 @@ func (s *Service) answer(ctx context.Context, in request, client *x509.Certifica
 		return response{Hello: s.hello()}, nil
 	case opJoin:
 		return s.join(ctx, in, client, from)
+	case opMayReturn:
+		return out, s.mayReturn(ctx, in)
 	}
 	st := k.standing.Load()
 	if caller := keyOf(client.PublicKey); st != nil && in.Op == opRoster {
@@ -82,7 +87,7 @@ func (s *Service) answer(ctx context.Context, in request, client *x509.Certifica
 		}
 	}
 	if st == nil || client.CheckSignatureFrom(st.authority) != nil {
-		return out, final{errors.New("the certificate is not that of a node of this cluster")}
+		return out, final{errors.New(foreignCertificate)}
 	}
 	if in.Op == opRoster { // also for a node that was removed: this is how it learns of it
 		if in.Roster != nil && len(in.Roster.VotingMembers()) > 0 && st.check(client) == nil {

@@ -13,7 +13,7 @@ import (
 func ResetMetadata(o Options, out io.Writer) error {
 	if len(o.Values.Voters()) < 2 && len(o.Values.UnnamedControllers()) == 0 && len(o.Members) < 2 {
 		return errors.New("the properties name no other controller: a joined node needs only --join and a token, " +
-			"but if it has served apart from its cluster, first repeat this command with --forked; " +
+			"but if it has served apart from its cluster, first repeat this command with them and --forked; " +
 			"the only controller needs `blumfeld restore FILE --replace` or `blumfeld recover --replace`")
 	}
 	if !o.Files.Replace {
@@ -31,11 +31,8 @@ func ResetMetadata(o Options, out io.Writer) error {
 
 // ResetForked is ResetMetadata for a node that has served apart from its cluster. It returns like one with a lost disk, and its logs
 // become strays. Lineages would mend them on a follower. But their epochs and producer ids come from other metadata, so they must never
-// count in an election. Only the user knows which half is the cluster.
+// count in an election. Only the user knows which half is the cluster. The caller has checked that the other half runs.
 func ResetForked(o Options, out io.Writer) (err error) {
-	if len(o.Values.Voters()) == 1 && len(o.Values.UnnamedControllers()) == 0 {
-		return errors.New("the properties name no other controller from which this node could copy the metadata")
-	}
 	if !o.Files.Replace {
 		return errors.New("this node would give up its metadata, and its logs would become stray folders: " +
 			"if the cluster works without it, run the command again with --replace")

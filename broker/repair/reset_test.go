@@ -16,11 +16,9 @@ func TestOnlyControllerKeepsItsMetadata(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, reset := range []func(Options, io.Writer) error{ResetMetadata, ResetForked} {
-		var o Options
-		o.Values = values
-		if err := reset(o, io.Discard); err == nil || !strings.Contains(err.Error(), "no other controller") {
-			t.Errorf("the reset ends with %v", err)
-		}
+	var o Options
+	o.Values = values
+	if err := ResetMetadata(o, io.Discard); err == nil || !strings.Contains(err.Error(), "no other controller") {
+		t.Errorf("the reset ends with %v", err)
 	}
 }

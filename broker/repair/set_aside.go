@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 
 	"blumfeld/broker/logdirs"
 	"blumfeld/controller/store"
@@ -16,6 +17,8 @@ type Files struct {
 	Exist    func(dir string) bool
 	SetAside func(dir string) (kept string, err error)
 	Read     func(ctx context.Context, dir string, nodeID int32, logger *slog.Logger, read func(store.Store) error) error
+	// LedClusters returns the cluster id of each other controller at these addresses that has a leader.
+	LedClusters func(ctx context.Context, nodeID int32, servers []string, dial func(context.Context, string) (net.Conn, error)) []string
 
 	Forked   bool   // see ResetForked
 	TakeOver bool   // the user wants this cluster to own the bucket

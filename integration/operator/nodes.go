@@ -229,16 +229,25 @@ func (w *world) start(nodes ...*node) (err error) {
 }
 
 func (w *world) join(n *node) error {
+	flags := w.invite(n)
+	if flags == nil {
+		return errors.New("no node gives out a token")
+	}
+	n.forced = false
+	w.launch(n, flags...)
+	return w.await(n)
+}
+
+// invite returns the flags with which a node joins, or nil if no node gives out a token.
+func (w *world) invite(n *node) []string {
 	for _, host := range filter(w.members(), func(m *node) bool { return m.ready() && !m.forced && m.thaw == nil }) {
 		if token, err := w.runOn(host, "token"); err == nil {
-			n.forced = false
 			file := n.disk + "-token"
 			w.must(os.WriteFile(file, []byte(token), 0o600))
-			w.launch(n, "--join", w.address(host, brokerPort), "--token-file", file)
-			return w.await(n)
+			return []string{"--join", w.address(host, brokerPort), "--token-file", file}
 		}
 	}
-	return errors.New("no node gives out a token")
+	return nil
 }
 
 // await waits a while until some nodes are ready or have ended.

@@ -194,6 +194,9 @@ func (w *world) reset(n *node, forked bool) {
 	if forked {
 		args = append(args, "--forked")
 	}
+	if forked && !w.script.Setup.Static {
+		args = append(args, w.invite(n)...)
+	}
 	if out, err := w.runOn(n, args...); err == nil && forked {
 		w.lostLast = true // the transactions of its half are no longer served
 		n.stale, n.unjoined = n.stale || strings.Contains(out, "--join"), false

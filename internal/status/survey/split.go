@@ -13,7 +13,7 @@ import (
 // that asks both sides can notice it.
 
 const runsAlone = "it has forgotten its cluster, and takes writes as a single node: stop it, and bring back its newest disk, " +
-	"or run `blumfeld reset-metadata --replace --forked` with its flags, and let it join"
+	"or run `blumfeld reset-metadata --replace --forked` with its flags, --join and a token, and start it so"
 
 // noteSingles judges the members that are ready as single nodes. `probed` has the answers of fenced brokers.
 func noteSingles(f *status.Facts, probed []status.Readiness) {
