@@ -27,6 +27,11 @@ type Options struct {
 	DefaultPartitions        int32 // num.partitions; 0 means 1
 	DefaultReplicationFactor int16 // default.replication.factor; 0 means 1
 
+	// Publish has the properties that count on all nodes while this one is the active controller. They can replace the two defaults above.
+	Publish map[string]string
+	// OnlyBroker is true for a node of a cluster without the role controller. It leaves the first MinInsyncReplicas to the controllers.
+	OnlyBroker bool
+
 	// Chosen reports whether the node's properties set the replication factor of a topic, and its min.insync.replicas. What nobody has
 	// chosen grows with a joined cluster; see GrownFactor. nil: both are set.
 	Chosen func(topic string) (factor, minInsync bool)

@@ -95,7 +95,7 @@ func (c *Controller) tooManyPartitions(topics []NewTopic) error {
 		case len(t.Assignments) > 0:
 			n += int64(len(t.Assignments))
 		case t.Partitions == -1:
-			n += int64(c.opts.DefaultPartitions)
+			n += int64(c.defaultPartitions(c.Image()))
 		case t.Partitions > 0:
 			n += int64(t.Partitions)
 		}
@@ -140,7 +140,7 @@ func (c *Controller) planTopicWith(img *metadata.Image, t NewTopic, born func(*m
 		}
 		born(topic, i)
 	}
-	if c.getsDefault(t) && img.Format() >= metadata.Format4 {
+	if c.getsDefault(img, t) && img.Format() >= metadata.Format4 {
 		if topic.Factor = metadata.FactorDefault; c.Grows(img, topic) && Grown(topic) {
 			c.endGrowth(img, topic)
 		}
@@ -219,13 +219,13 @@ func (c *Controller) assignNewTopic(img *metadata.Image, t NewTopic) ([][]int32,
 	}
 	partitions, replicas := t.Partitions, t.ReplicationFactor
 	if partitions == -1 {
-		partitions = c.opts.DefaultPartitions
+		partitions = c.defaultPartitions(img)
 	}
 	if replicas == -1 {
-		replicas = c.opts.DefaultReplicationFactor
+		replicas, _ = c.defaultFactor(img)
 	}
 	topic := &metadata.Topic{Configs: t.Configs}
-	if img.Joined() && c.getsDefault(t) {
+	if img.Joined() && c.getsDefault(img, t) {
 		replicas = int16(max(min(JoinedFactor(img), len(takersOf(img, topic))), 1))
 	}
 	placed, err := c.place(img, topic, int(partitions), replicas)

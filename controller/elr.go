@@ -24,12 +24,12 @@ const minInsyncReplicas = "min.insync.replicas"
 // uncleanLeaderElection allows the active controller to elect a leader that may lack committed records.
 const uncleanLeaderElection = "unclean.leader.election.enable"
 
-// defaultMinInsync writes the cluster's default of min.insync.replicas if there is none. If another broker writes a
-// default first, the value of that broker stays.
+// defaultMinInsync writes the cluster's default of min.insync.replicas if there is none. If another controller writes a
+// default first, its value stays.
 func (c *Controller) defaultMinInsync(ctx context.Context, img *metadata.Image) (wrote bool, err error) {
 	r := metadata.ConfigResource{Type: metadata.ResourceBroker, Name: ""}
 	current, revision := img.Configs(r)
-	if _, ok := current[minInsyncReplicas]; ok || c.opts.MinInsyncReplicas == 0 {
+	if _, ok := current[minInsyncReplicas]; ok || c.opts.MinInsyncReplicas == 0 || c.opts.OnlyBroker {
 		return false, nil
 	}
 	configs := map[string]string{minInsyncReplicas: strconv.Itoa(int(c.opts.MinInsyncReplicas))}
@@ -75,9 +75,12 @@ func minInsync(img *metadata.Image, t *metadata.Topic) int32 {
 }
 
 // uncleanElection returns unclean.leader.election.enable of a topic. `usual` is the static value. It applies if neither the
-// topic nor the cluster has a dynamic value.
-func uncleanElection(img *metadata.Image, t *metadata.Topic, usual bool) bool {
+// topic, the active controller nor the cluster has a dynamic value.
+func uncleanElection(img *metadata.Image, t *metadata.Topic, active int32, usual bool) bool {
 	value, ok := t.Configs[uncleanLeaderElection]
+	if !ok {
+		value, ok = img.BrokerConfigs(strconv.Itoa(int(active)))[uncleanLeaderElection]
+	}
 	if !ok {
 		value, ok = img.BrokerConfigs("")[uncleanLeaderElection]
 	}

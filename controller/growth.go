@@ -34,8 +34,11 @@ func (c *Controller) chosen(topic string) (factor, minInsync bool) {
 }
 
 // getsDefault reports whether nobody has chosen the replication factor of a new topic.
-func (c *Controller) getsDefault(t NewTopic) bool {
+func (c *Controller) getsDefault(img *metadata.Image, t NewTopic) bool {
 	chosen, _ := c.chosen(t.Name)
+	if _, published := c.defaultFactor(img); published && t.ReplicationFactor == -1 {
+		return false
+	}
 	return !chosen && len(t.Assignments) == 0 && (t.ReplicationFactor == -1 || t.Internal || t.FactorIsDefault)
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -44,7 +43,8 @@ type Term struct {
 // BeginTerm begins a new term of this controller. This ends the terms of all other controllers. After BeginTerm,
 // [Controller.Heartbeat] answers the heartbeats of the brokers. All session timeouts begin again.
 func (c *Controller) BeginTerm(ctx context.Context) (*Term, error) {
-	began, _, err := c.store.Txn(ctx, nil, []store.Op{store.Put(metadata.ControllerKey, strconv.AppendInt(nil, int64(c.opts.NodeID), 10))})
+	me := metadata.ActiveController{NodeID: c.opts.NodeID, Properties: c.opts.Publish}
+	began, _, err := c.store.Txn(ctx, nil, []store.Op{store.Put(metadata.ControllerKey, me.Encode())})
 	if err != nil {
 		return nil, err
 	}
@@ -269,7 +269,7 @@ func (t *Term) settlePartition(img *metadata.Image, topic *metadata.Topic, parti
 		return p, false
 	}
 	kind := election.Online
-	if uncleanElection(img, topic, t.c.cluster.Load().UncleanElection) && !p.Undecided() { // otherwise the first broker to start would win
+	if uncleanElection(img, topic, t.c.opts.NodeID, t.c.cluster.Load().UncleanElection) && !p.Undecided() { // otherwise the first broker to start would win
 		kind = election.Unclean
 	}
 	return election.Apply(p, election.Change{

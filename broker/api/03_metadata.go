@@ -151,7 +151,7 @@ func missing(image *metadata.Image, topics []kmsg.MetadataRequestTopic) (names [
 	return slices.Compact(names)
 }
 
-// autoCreate creates topics with the broker's defaults and waits until the broker serves
+// autoCreate creates topics with the defaults and waits until the broker serves
 // them. If autoCreate cannot create a topic, the response has this topic with an error code
 // (see findTopic).
 func autoCreate(ctx context.Context, d *Deps, r *Request, names []string) {
@@ -163,7 +163,7 @@ func autoCreate(ctx context.Context, d *Deps, r *Request, names []string) {
 			topics = append(topics, spec)
 			continue
 		}
-		topics = append(topics, controller.NewTopic{Name: name, Partitions: -1, ReplicationFactor: -1})
+		topics = append(topics, automaticTopic(d.Config, name))
 	}
 	results, revision := createTopicsInQuota(ctx, d, r, topics, false)
 	for _, res := range results {

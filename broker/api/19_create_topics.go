@@ -57,7 +57,7 @@ func createTopics(ctx context.Context, d *Deps, r *Request) Reply {
 	if err := budget.take(size); err != nil {
 		return Reply{Hangup: err}
 	}
-	values := dynamicConfig(d)
+	active, own := controllerConfig(d), dynamicConfig(d)
 	for _, res := range append(results, denied...) {
 		o := kmsg.NewCreateTopicsResponseTopic()
 		o.Topic = res.Name
@@ -72,7 +72,7 @@ func createTopics(ctx context.Context, d *Deps, r *Request) Reply {
 		} else if res.Err == nil {
 			o.NumPartitions, o.ReplicationFactor = int32(len(res.Topic.Partitions)), res.Topic.ReplicationFactor()
 			if r.Version >= 5 {
-				o.Configs = createdConfigs(values, res.Topic)
+				o.Configs = createdConfigs(active, own, res.Topic)
 			}
 		}
 		out.Topics = append(out.Topics, o)
@@ -130,10 +130,14 @@ func awaitServed(ctx context.Context, d *Deps, revision int64) {
 	}
 }
 
-// createdConfigs returns the effective configuration of a new topic.
-func createdConfigs(values config.Values, t *metadata.Topic) []kmsg.CreateTopicsResponseTopicConfig {
+// createdConfigs returns the effective configuration of a new topic. As in Kafka, what the active controller sets comes first.
+func createdConfigs(active, own config.Values, t *metadata.Topic) []kmsg.CreateTopicsResponseTopicConfig {
 	out := []kmsg.CreateTopicsResponseTopicConfig{}
-	for _, e := range values.CreatedTopic(t.Configs) {
+	entries := own.CreatedTopic(t.Configs)
+	for i, e := range active.CreatedTopic(t.Configs) {
+		if e.Source == config.SourceDefault {
+			e = entries[i]
+		}
 		c := kmsg.NewCreateTopicsResponseTopicConfig()
 		c.Name, c.Value, c.Source = e.Name, e.Value, int8(e.Source)
 		c.ReadOnly, c.IsSensitive = e.ReadOnly, e.Sensitive

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/broker/config"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/security/acl"
@@ -66,7 +65,7 @@ func deleteTopics(ctx context.Context, d *Deps, r *Request) Reply {
 // deletionDisabled returns an error if delete.topic.enable is false.
 func deletionDisabled(d *Deps, version int16) error {
 	switch {
-	case config.DeleteTopicEnable.Of(d.Config):
+	case mayDeleteTopics(d):
 		return nil
 	case version < 3:
 		return kerr.InvalidRequest

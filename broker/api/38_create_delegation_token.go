@@ -42,7 +42,7 @@ func createDelegationToken(ctx context.Context, d *Deps, r *Request) Reply {
 		out.ErrorCode, out.IssueTimestamp, out.ExpiryTimestamp, out.MaxTimestamp = code(err), -1, -1, -1
 		return answer(out)
 	}
-	rules := d.Config.TokenRules()
+	rules := tokenRules(d)
 	if rules.Secret == "" {
 		out.ErrorCode = kerr.DelegationTokenAuthDisabled.Code
 		return answer(out)

@@ -25,7 +25,7 @@ func alterToken(ctx context.Context, d *Deps, r *Request, hmac []byte, remove bo
 	if err := mayAskForTokens(r); err != nil {
 		return -1, code(err)
 	}
-	rules := d.Config.TokenRules()
+	rules := tokenRules(d)
 	if rules.Secret == "" {
 		return 0, kerr.DelegationTokenAuthDisabled.Code
 	}

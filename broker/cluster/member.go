@@ -194,6 +194,7 @@ func (m *Member) Admit(ctx context.Context) error {
 	m.working.Go(m.offerLogs)
 	select {
 	case <-m.heartbeats.Ready():
+		settings.WarnAboutController(m.opts.Values, m.controller, m.opts.Logger)
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

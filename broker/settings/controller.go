@@ -30,6 +30,7 @@ func StartNodeController(ctx context.Context, s store.Store, v config.Values, cl
 		return nil, err
 	}
 	var c *controller.Controller
+	onlyBroker := cluster != nil && !v.HasRole("controller")
 	validate, listDefault := api.ConfigRules(v, NodeID(v), func() *metadata.Image { return c.Image() })
 	validateHere := func(r metadata.ConfigResource, configs map[string]string) error {
 		if err := validate(r, configs); err != nil || checkTLS == nil || r.Type != metadata.ResourceBroker || r.Name != strconv.Itoa(int(NodeID(v))) {
@@ -47,6 +48,8 @@ func StartNodeController(ctx context.Context, s store.Store, v config.Values, cl
 		DefaultPartitions:        int32(config.NumPartitions.Of(v)),
 		DefaultReplicationFactor: int16(config.DefaultReplicationFactor.Of(v)),
 		MinInsyncReplicas:        int32(config.MinInSyncReplicas.Of(v)),
+		Publish:                  v.ToPublish(),
+		OnlyBroker:               onlyBroker,
 		Chosen:                   chosen(v),
 		FirstUsers:               firstUsers,
 		ConfigsValidator:         validateHere,
@@ -57,8 +60,28 @@ func StartNodeController(ctx context.Context, s store.Store, v config.Values, cl
 		c.Close()
 		return nil, fmt.Errorf("metadata: %w", err)
 	}
-	warnAboutMinInsync(v, c.Image(), logger)
+	if !onlyBroker { // otherwise the cluster may have no default yet
+		warnAboutMinInsync(v, c.Image(), logger)
+	}
 	return c, nil
+}
+
+// WarnAboutController logs the properties of a broker that those of the controllers replace. The active controller has admitted the broker.
+func WarnAboutController(v config.Values, c *controller.Controller, logger *slog.Logger) {
+	image := c.Image()
+	if !v.HasRole("controller") {
+		warnAboutMinInsync(v, image, logger)
+	}
+	active, own := c.ActiveController(image), v.ToPublish()
+	for _, key := range []string{
+		config.NumPartitions.Name(), config.DefaultReplicationFactor.Name(),
+		config.DelegationTokenMaxLifetimeMs.Name(), config.DelegationTokenExpiryTimeMs.Name(),
+	} {
+		if theirs := active.Properties[key]; theirs != "" && own[key] != "" && theirs != own[key] {
+			logger.Warn("the active controller has another value of the property, and its value comes first", "key", key, "property", own[key],
+				"controller", active.NodeID, "value", theirs)
+		}
+	}
 }
 
 // chosen returns controller.Options.Chosen.

@@ -12,7 +12,7 @@
 //	meta/format                             level of the stored formats; a node refuses a level that it does not know
 //	meta/acls/<hash of the value>           one ACL
 //	meta/cluster-id                         the cluster id, 22 characters, as in meta.properties
-//	meta/controller                         node id of the active controller, in a cluster with several brokers
+//	meta/controller                         the active controller and some of its properties, in a cluster with several brokers
 //	meta/brokers/<id>                       registration of one broker
 //	meta/configs/brokers/<id>               dynamic configuration of one broker; an empty <id> means all brokers
 //	meta/configs/client-metrics/<name>      configuration of a client metrics subscription (KIP-714)

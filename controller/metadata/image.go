@@ -26,6 +26,7 @@ type Image struct {
 	producerIDs ProducerIDs
 	features    featureRecord
 	controller  int64 // revision of ControllerKey
+	active      *ActiveController
 	voters      voterList
 	format      formatRecord
 	nodes       map[int32]Node

@@ -184,7 +184,9 @@ func (e *imageEdit) apply(ev store.Event) {
 			e.next.voters = voterList{voters, ev.ModRevision}
 		}
 	case key == ControllerKey:
-		e.next.controller = ev.ModRevision
+		if e.next.controller, e.next.active = ev.ModRevision, nil; !ev.Deleted {
+			e.next.active, err = decodeActiveController(ev.Value)
+		}
 	case key == clusterIDKey:
 		e.next.clusterID = string(ev.Value)
 	default:
