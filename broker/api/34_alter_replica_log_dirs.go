@@ -67,13 +67,13 @@ func move(d *Deps, topic string, partition int32, dir string) error {
 	}
 	err := error(kerr.LogDirNotFound)
 	for _, l := range d.Partitions.Dirs() {
-		if l.Path() != dir {
+		if dir != absolute(l.Path()) && dir != l.Path() { // Deviation: Kafka knows only the first
 			continue
 		}
 		switch {
 		case l.Offline() != nil:
 			err = kerr.KafkaStorageError
-		case cordoned(d, dir) && !hasReplica(d, dir, topic, partition):
+		case cordoned(d, l.Path()) && !hasReplica(d, l.Path(), topic, partition):
 			err = kerr.InvalidReplicaAssignment
 		default:
 			err = d.Partitions.Move(topic, partition, l)

@@ -3,6 +3,8 @@ package api
 import (
 	"cmp"
 	"context"
+	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -36,7 +38,7 @@ func describeLogDirs(_ context.Context, d *Deps, r *Request) Reply {
 	}
 	for _, dir := range d.Partitions.Dirs() {
 		o := kmsg.NewDescribeLogDirsResponseDir()
-		o.Dir, o.IsCordoned = dir.Path(), cordoned(d, dir.Path())
+		o.Dir, o.IsCordoned = absolute(dir.Path()), cordoned(d, dir.Path())
 		space, err := dir.Space()
 		if dir.Offline() != nil {
 			err = kerr.KafkaStorageError
@@ -70,6 +72,18 @@ func describeLogDirs(_ context.Context, d *Deps, r *Request) Reply {
 	return answer(out)
 }
 
+// absolute returns the name of a log directory in requests and responses. A client does not know the broker's working directory.
+func absolute(dir string) string {
+	if strings.HasPrefix(dir, "/") { // also on Windows, where it has no drive
+		return path.Clean(dir)
+	}
+	if whole, err := filepath.Abs(dir); err == nil {
+		return whole
+	}
+	return dir
+}
+
+// cordoned takes an entry of log.dirs.
 func cordoned(d *Deps, dir string) bool {
 	return EffectiveConfig(d.Config, d.NodeID, d.Partitions.Image()).Cordoned(dir)
 }

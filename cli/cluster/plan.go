@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"blumfeld/admin"
 	"blumfeld/admin/placement"
@@ -99,7 +100,7 @@ func (g goal) planDirs(l *admin.Layout, partitions []*admin.Partition, dirs []ad
 		return nil, notUp(n)
 	}
 	find := func(name string) (admin.Dir, error) {
-		i := slices.IndexFunc(dirs, func(d admin.Dir) bool { return d.Broker == n.ID && path.Clean(d.Path) == path.Clean(name) })
+		i := indexOfDir(dirs, n.ID, name)
 		if i < 0 {
 			return admin.Dir{}, call.Errorf(call.NotFound, "broker %d has no log directory %q", n.ID, name).Try("See blumfeld cluster dirs.")
 		}
@@ -122,4 +123,23 @@ func (g goal) planDirs(l *admin.Layout, partitions []*admin.Partition, dirs []ad
 		}
 	}
 	return moves, nil
+}
+
+// indexOfDir finds a directory of a broker, or returns -1. Brokers tell absolute paths, so a relative name must be the end of only one.
+func indexOfDir(dirs []admin.Dir, broker int32, name string) int {
+	clean := func(dir string) string { return path.Clean(strings.ReplaceAll(dir, `\`, "/")) }
+	name = clean(name)
+	end := "/" + strings.ReplaceAll(name, "../", "")
+	var ending []int
+	for i, d := range dirs {
+		if d.Broker == broker && clean(d.Path) == name {
+			return i
+		} else if d.Broker == broker && strings.HasSuffix(clean(d.Path), end) {
+			ending = append(ending, i)
+		}
+	}
+	if len(ending) != 1 {
+		return -1
+	}
+	return ending[0]
 }
