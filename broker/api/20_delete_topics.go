@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -31,17 +32,35 @@ func deleteTopics(ctx context.Context, d *Deps, r *Request) Reply {
 		out.Topics = refuseDeletion(asked, err)
 		return answer(out)
 	}
-	refs, refused := topicRefs(asked)
-	if !r.May(acl.Delete, acl.Cluster()) {
+	refs, repeated, refused := topicRefs(asked)
+	mayAll := r.May(acl.Delete, acl.Cluster())
+	if !mayAll {
 		d.awaitRecent(ctx) // for the names of ids; a topic that stays unknown is not deleted
-		refs = slices.DeleteFunc(refs, func(ref controller.TopicRef) bool {
-			name, err := checkDeletion(r, d.Controller.Image(), ref)
-			if err != nil {
-				refused = append(refused, kmsg.DeleteTopicsResponseTopic{Topic: unlessEmpty(name), TopicID: ref.ID, ErrorCode: code(err)})
-			}
-			return err != nil
-		})
 	}
+	image := d.Controller.Image()
+	refs = slices.DeleteFunc(refs, func(ref controller.TopicRef) bool {
+		var err error
+		if !mayAll {
+			ref.Name, err = checkDeletion(r, image, ref)
+		}
+		if errors.Is(err, kerr.TopicAuthorizationFailed) {
+			err = refusal(kerr.TopicAuthorizationFailed, "Topic authorization failed.")
+		}
+		if t, ok := image.Topic(ref.Name); err == nil && ok && repeated[t.ID] {
+			ref.ID, err = t.ID, invalidRequest("The provided topic name maps to an ID that was already supplied.")
+		}
+		if err == nil && ref == (controller.TopicRef{}) { // the controller takes an empty name for none
+			err = kerr.UnknownTopicOrPartition
+		}
+		if err != nil {
+			o := kmsg.DeleteTopicsResponseTopic{Topic: &ref.Name, TopicID: ref.ID, ErrorCode: code(err), ErrorMessage: message(err)}
+			if ref.ID != [16]byte{} {
+				o.Topic = unlessEmpty(ref.Name)
+			}
+			refused = append(refused, o)
+		}
+		return err != nil
+	})
 	err := withinTimeout(ctx, in.TimeoutMillis, func(ctx context.Context) {
 		results, revision := deleteTopicsInQuota(ctx, d, r, refs)
 		awaitServed(ctx, d, revision)
@@ -84,32 +103,41 @@ func refuseDeletion(asked []kmsg.DeleteTopicsRequestTopic, err error) (out []kms
 	return out
 }
 
-// topicRefs converts the topics of the request for the controller. It refuses topics with
-// an empty name. A null name means that the request uses the topic id.
-func topicRefs(asked []kmsg.DeleteTopicsRequestTopic) (refs []controller.TopicRef, refused []kmsg.DeleteTopicsResponseTopic) {
+// topicRefs converts the topics of the request for the controller, and returns the ids that it has more than once. As in Kafka, malformed and
+// repeated entries are refused before any right counts.
+func topicRefs(asked []kmsg.DeleteTopicsRequestTopic) (refs []controller.TopicRef, repeated map[[16]byte]bool, refused []kmsg.DeleteTopicsResponseTopic) {
+	mentions, repeated := make(map[controller.TopicRef]int), make(map[[16]byte]bool)
 	for _, t := range asked {
+		refuse := func(why string) {
+			refused = append(refused, kmsg.DeleteTopicsResponseTopic{Topic: t.Topic, TopicID: t.TopicID, ErrorCode: kerr.InvalidRequest.Code, ErrorMessage: &why})
+		}
+		ref, hasID := controller.TopicRef{ID: t.TopicID}, t.TopicID != [16]byte{}
 		switch {
-		case t.Topic == nil:
-			refs = append(refs, controller.TopicRef{ID: t.TopicID})
-		case *t.Topic != "":
-			refs = append(refs, controller.TopicRef{Name: *t.Topic, ID: t.TopicID})
-		default:
-			o := kmsg.NewDeleteTopicsResponseTopic()
-			o.Topic, o.TopicID = t.Topic, t.TopicID
-			o.ErrorCode, o.ErrorMessage = kerr.UnknownTopicOrPartition.Code, &kerr.UnknownTopicOrPartition.Description
-			if t.TopicID != [16]byte{} {
-				o.ErrorCode = kerr.InvalidRequest.Code
-				o.ErrorMessage = kmsg.StringPtr("You may not specify both topic name and topic id.")
-			}
-			refused = append(refused, o)
+		case t.Topic == nil && !hasID:
+			refuse("Neither topic name nor id were specified.")
+			continue
+		case t.Topic != nil && hasID:
+			refuse("You may not specify both topic name and topic id.")
+			continue
+		case t.Topic != nil:
+			ref.Name = *t.Topic
+		}
+		switch mentions[ref]++; {
+		case mentions[ref] == 1:
+			refs = append(refs, ref)
+		case mentions[ref] == 2 && hasID:
+			repeated[ref.ID] = true
+			refuse("Duplicate topic id.")
+		case mentions[ref] == 2:
+			refuse("Duplicate topic name.")
 		}
 	}
-	return refs, refused
+	return slices.DeleteFunc(refs, func(ref controller.TopicRef) bool { return mentions[ref] > 1 }), repeated, refused
 }
 
 // checkDeletion returns an error if the client may not delete a topic, and the name of the topic if the client may know it.
 func checkDeletion(r *Request, image *metadata.Image, ref controller.TopicRef) (name string, err error) {
-	byID := ref.Name == ""
+	byID := ref.ID != [16]byte{}
 	t, err := r.topic(image, acl.Describe, byID, ref.Name, ref.ID)
 	if err != nil {
 		return ref.Name, err

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/security/acl"
 )
 
 // deleteTopicsRequest returns a request for topics. Each topic is a name (string), an id
@@ -91,12 +93,42 @@ func TestDeleteTopicsByID(t *testing.T) {
 		{"neither name nor id", []any{[16]byte{}}, []string{"null e42 Neither topic name nor id were specified."}},
 		{"twice by id", []any{id, id}, []string{"null e42 Duplicate topic id."}},
 		{"by name and by id", []any{id, "a"}, []string{"a e42 The provided topic name maps to an ID that was already supplied."}},
+		{"twice by id, and by name", []any{id, id, "a"}, []string{
+			"a e42 The provided topic name maps to an ID that was already supplied.", "null e42 Duplicate topic id.",
+		}},
+		{"the empty name twice", []any{"", ""}, []string{" e42 Duplicate topic name."}},
 		{"unknown", []any{[16]byte{1}}, []string{"null e100 " + unknownTopicID}},
 		{"known", []any{id}, []string{"a e0 null"}},
 		{"deleted before", []any{id}, []string{"null e100 " + unknownTopicID}},
 	} {
 		equal(t, c.what, deleted(ask[*kmsg.DeleteTopicsResponse](f, deleteTopicsRequest(6, c.topics...))), c.want)
 	}
+}
+
+func TestDeleteTopicsWithRights(t *testing.T) {
+	f := newFixture(t)
+	hidden, seen, own := f.topic("hidden", 1).ID, f.topic("seen", 1).ID, f.topic("own", 1).ID
+	f.Policy, f.sender = new(acl.Policy), Identity{Principal: "User:a"}
+	f.allow(acl.Describe, acl.Topic("seen"))
+	f.allow(acl.Describe, acl.Topic("missing"))
+	f.allow(acl.Delete, acl.Topic("own"))
+	const denied = " e29 Topic authorization failed."
+	for _, c := range []struct {
+		topics []any
+		want   []string
+	}{
+		{[]any{"hidden", "none", "seen", ""}, []string{denied, "hidden" + denied, "none" + denied, "seen" + denied}},
+		{[]any{hidden, seen}, []string{"null" + denied, "seen" + denied}},
+		{[]any{"missing", [16]byte{1}}, []string{"missing e3 " + unknownTopic, "null e100 " + unknownTopicID}},
+		{[]any{"hidden", "hidden", "hidden"}, []string{"hidden e42 Duplicate topic name."}},
+		{[]any{hidden, hidden, "hidden"}, []string{"hidden" + denied, "null e42 Duplicate topic id."}},
+		{[]any{[16]byte{}}, []string{"null e42 Neither topic name nor id were specified."}},
+		{[]any{own}, []string{"own e0 null"}},
+	} {
+		equal(t, fmt.Sprint(c.topics), deleted(ask[*kmsg.DeleteTopicsResponse](f, deleteTopicsRequest(6, c.topics...))), c.want)
+	}
+	f.partition("hidden", 0)
+	f.partition("seen", 0)
 }
 
 func TestDeleteTopicsDisabled(t *testing.T) {
