@@ -25,7 +25,10 @@ type Acquisition struct {
 	next int64 // the offset after the batch of the last call of Acquire or Skip
 	full bool  // the member gets no further records
 
-	suspects int64 // number of often delivered records that the member can still get; 0 until it gets the first one. See `take`
+	inNewLot bool // the last records of Acquired have begun a lot
+
+	throttled lot   // the lot of the suspects
+	suspects  int64 // number of often delivered records that the member can still get; 0 until it gets the first one. See `take`
 }
 
 // Acquired is a range of records that a member has got.
@@ -43,7 +46,7 @@ func (w *Window) Offers(c *Config) (again, room bool) {
 // Begin starts an acquisition. It returns the offset of the first record that the member can get. The result `ok` is false if the member can
 // get no record, because the Window is full and has no Available record. Then the group has to finish some records first.
 func (w *Window) Begin(a *Acquisition) (from int64, ok bool) {
-	a.left, a.stop, a.full, a.suspects = a.MaxRecords, 1<<62, false, 0
+	a.left, a.stop, a.full, a.suspects, a.inNewLot = a.MaxRecords, 1<<62, false, 0, false
 	end := w.end()
 	from = end
 	for i := range w.runs {
@@ -76,13 +79,17 @@ func (w *Window) Acquire(a *Acquisition, first, last int64) (more bool) {
 		}
 		to := min(r.end, end)
 		if r.state == Available {
-			if to = at + a.take(r.count, to-at, r.end-at); to == at {
+			l, isNew := w.lotAt(at, last+1)
+			if to = at + a.take(r.count, min(to, l.end)-at, l); to == at {
 				break
 			}
 			w.update(at, to, func(p *progress) {
 				p.state, p.count, p.member, p.until = acquired, r.count+1, a.Member, a.Now.Add(a.Config.Lock)
 			})
-			a.add(Acquired{at, to - 1, r.count + 1}, first)
+			if continues := a.add(Acquired{at, to - 1, r.count + 1}, first); isNew {
+				w.addLot(l, continues && a.inNewLot)
+			}
+			a.inNewLot = isNew
 			got = true
 		}
 		at = to
@@ -116,31 +123,31 @@ func (w *Window) archive(from, to int64) {
 	})
 }
 
-// take returns how many of the next n records the member gets. All n records are in one batch of the log and were delivered `count` times
-// before. The parameter `together` is the number of neighbouring records that have the same progress, counted from the first of the n records.
-// The earlier deliveries probably contained all of them together.
+// take returns how many of the next n records the member gets. All n records are in one batch of the log and in the lot l, and were delivered
+// `count` times before.
 //
 // Perhaps one of the records makes each consumer fail, and the other records are good, but were always delivered together with it. So each
 // delivery of such records contains fewer of them, and the last deliveries contain only one record. Without this rule, the group would give up
 // the good records together with the broken one.
-func (a *Acquisition) take(count int16, n, together int64) int64 {
+func (a *Acquisition) take(count int16, n int64, l lot) int64 {
 	most := a.Config.MaxDeliveries
-	if suspicious := max(2, (most+1)/2); count >= suspicious {
-		if a.suspects == 0 && len(a.Acquired) > 0 {
-			a.full = true
-			return 0
+	suspicious, isLast := max(2, (most+1)/2), count >= most-1 && most > 2
+	if a.suspects > 0 && (l != a.throttled || isLast) || a.suspects == 0 && count >= suspicious && len(a.Acquired) > 0 {
+		a.full = true
+		return 0
+	}
+	if a.suspects == 0 && count >= suspicious {
+		if a.throttled, a.suspects = l, max(1, (l.end-l.first)>>(count-suspicious+1)); isLast {
+			a.suspects = 1
 		}
-		if a.suspects == 0 {
-			if a.suspects = max(1, together>>(count-suspicious+1)); count >= most-1 && most > 2 {
-				a.suspects = 1
-			}
-		}
+	}
+	if a.suspects > 0 {
 		n = min(n, a.suspects)
 		if a.Exact {
 			n = min(n, int64(a.left))
 		}
 		a.suspects -= n
-		a.full = a.suspects == 0
+		a.full = a.suspects == 0 || a.Exact && n == int64(a.left)
 	} else if a.Exact {
 		n = min(n, int64(a.left))
 		a.full = n == int64(a.left)
@@ -149,14 +156,16 @@ func (a *Acquisition) take(count int16, n, together int64) int64 {
 	return n
 }
 
-// add adds records to the result. The parameter `batch` is the first offset of their batch in the log.
-func (a *Acquisition) add(r Acquired, batch int64) {
+// add adds records to the result. The parameter `batch` is the first offset of their batch in the log. It reports whether they continue
+// the last element.
+func (a *Acquisition) add(r Acquired, batch int64) (continues bool) {
 	if n := len(a.Acquired); n > 0 {
 		last := &a.Acquired[n-1]
 		if last.Last+1 == r.First && last.Count == r.Count && (r.First > batch || a.Exact || last.Last-last.First+1 < int64(a.BatchSize)) {
 			last.Last = r.Last
-			return
+			return true
 		}
 	}
 	a.Acquired = append(a.Acquired, r)
+	return false
 }

@@ -14,6 +14,7 @@ import (
 type Window struct {
 	start int64
 	runs  []run // sorted, without gaps; neighbouring runs have different progress, and the state of the first run is not final
+	lots  []lot // sorted
 	moved bool  // `start` is not stored yet, so the next call of Changes must report a change
 }
 
@@ -55,6 +56,7 @@ func Load(s State) (*Window, error) {
 		}
 		w.grow(b.First)
 		w.runs = append(w.runs, run{b.Last + 1, progress{state: b.Delivery, count: b.Count}})
+		w.lots = append(w.lots, lot{max(b.First, s.Start), b.Last + 1})
 	}
 	w.tidy(0, len(w.runs))
 	w.moved = false
@@ -146,6 +148,7 @@ func (w *Window) tidy(i, j int) {
 	if done > 0 {
 		w.start, w.moved = w.first(done), true
 		w.runs = slices.Delete(w.runs, 0, done)
+		w.dropLots()
 	}
 }
 
@@ -171,6 +174,7 @@ func (w *Window) MoveStart(offset int64) {
 	i := w.find(offset)
 	w.start, w.moved = offset, true
 	w.runs = slices.Delete(w.runs, 0, i)
+	w.dropLots()
 	w.tidy(0, 0)
 }
 
