@@ -28,7 +28,7 @@ var allowed = map[string][]string{
 	"security/token":              {},
 	"security/oauth":              {"security/certs", "internal/lib/textfile"},
 	"security/quota":              {},
-	"security/login":              {"security/jaas", "security/oauth", "security/sasl"},
+	"security/login":              {"internal/kerberos", "security/jaas", "security/oauth", "security/sasl"},
 	"broker/cluster":              {"broker/api", "broker/balance", "broker/cluster/member", "broker/cluster/seats", "broker/config", "broker/door", "broker/join", "broker/logdirs", "broker/network", "broker/peer", "broker/replica", "broker/server", "broker/settings", "broker/web", "controller", "controller/liveness", "controller/metadata", "controller/store", "internal/status", "internal/status/degraded", "internal/kafka/wire", "logstore", "security/acl", "security/certs"}, // cluster owns the controller listener, so it uses server
 	"broker/cluster/seats":        {},
 	"broker/join":                 {"broker/config", "broker/network", "controller", "controller/metadata", "logstore/vfs", "security/certs"},                     // join admits nodes through the controller
@@ -49,7 +49,7 @@ var allowed = map[string][]string{
 	"internal/bucket/s3":          {"internal/bucket", "internal/lib/textfile"},
 	"internal/mirror":             {"security/acl"},
 	"internal/kafka/clientconfig": {"broker/config", "security/certs"},
-	"internal/mirror/source":      {"broker/config", "broker/network", "internal/kafka/clientconfig", "internal/mirror", "protocol", "security/certs", "security/jaas", "security/login", "security/oauth", "security/sasl"},
+	"internal/mirror/source":      {"internal/kerberos", "broker/config", "broker/network", "internal/kafka/clientconfig", "internal/mirror", "protocol", "security/certs", "security/jaas", "security/login", "security/oauth", "security/sasl"},
 	"internal/mirror/copier":      {"broker/replica", "controller", "controller/metadata", "internal/mirror", "protocol/batch"},
 	"internal/tier":               {"internal/lineage", "internal/bucket"},
 	"internal/tier/reader":        {"broker/replica", "internal/bucket", "internal/tier", "logstore", "protocol/batch"},
@@ -179,12 +179,15 @@ var allowed = map[string][]string{
 	"internal/lib/atomicfile":    {},
 	"internal/kafka/listoffsets": {},
 
+	"internal/kerberos":       {"internal/lib/javaregexp", "internal/lib/textfile", "security/jaas", "security/sasl"},
+	"internal/lib/javaregexp": {},
+
 	// security has the rules and formats that brokers and commands share. Its packages know neither.
 	"security/acl":       {},
-	"security/certs":     {"internal/lib/textfile"},
+	"security/certs":     {"internal/lib/javaregexp", "internal/lib/textfile"},
 	"security/jaas":      {"internal/lib/textfile"},
 	"security/sasl":      {},
-	"broker/door":        {"broker/api", "broker/config", "controller/metadata", "protocol", "security/acl", "security/certs", "security/oauth", "security/sasl", "security/token"},
+	"broker/door":        {"internal/kerberos", "broker/api", "broker/config", "controller/metadata", "protocol", "security/acl", "security/certs", "security/oauth", "security/sasl", "security/token"},
 	"integration/secure": {},
 
 	"logstore":            {"internal/lineage", "logstore/checkpoint", "logstore/compact", "logstore/epoch", "logstore/index", "logstore/internal/manifest", "logstore/producer", "logstore/vfs", "protocol/batch"},

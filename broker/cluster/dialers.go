@@ -39,6 +39,7 @@ func newDialer(o Options, l config.NodeListener) (peer.Dialer, error) {
 	if l.HasSASL() {
 		login, err := o.Values.ClientLogin(l.Name, l.Mechanism)
 		if err == nil {
+			login.DialKDC = peer.Dialer{Network: o.Network}.Dial
 			d.Security.SASL, err = login.New()
 		}
 		if err != nil {

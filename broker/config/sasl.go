@@ -43,8 +43,7 @@ func (v Values) OptionalLoginModule(listener, mechanism string) (jaas.Module, er
 	key := JAASKey(listener, mechanism)
 	line, ok := v.given(key)
 	if !ok {
-		// A module for Kerberos is unused, because no listener has GSSAPI.
-		tolerated := []string{sasl.PlainModule, sasl.ScramModule, sasl.OAuthModule, "com.sun.security.auth.module.Krb5LoginModule"}
+		tolerated := []string{sasl.PlainModule, sasl.ScramModule, sasl.OAuthModule, sasl.KerberosModule}
 		return v.java.Module(class, tolerated, strings.ToLower(listener)+".KafkaServer", "KafkaServer")
 	}
 	module, err := jaas.ParseModule(line)
@@ -72,7 +71,8 @@ func (v Values) ClientLogin(listener, mechanism string) (c login.Config, err err
 	own := v.ForMechanism(listener, mechanism)
 	c = login.Config{
 		Mechanism: mechanism, TokenURL: OAuthTokenEndpointURL.Of(own), SubjectClaim: OAuthSubClaimName.Of(own),
-		Client: oauth.Client{ID: OAuthClientID.Of(own), Secret: string(OAuthClientSecret.Of(own)), Scope: OAuthScope.Of(own)},
+		Client:      oauth.Client{ID: OAuthClientID.Of(own), Secret: string(OAuthClientSecret.Of(own)), Scope: OAuthScope.Of(own)},
+		ServiceName: KerberosServiceName.Of(own), Rules: KerberosRules.Of(own), Java: v.java,
 	}
 	if mechanism == sasl.OAuthBearer && c.TokenURL != "" {
 		c.Module, err = v.OptionalLoginModule(listener, mechanism)

@@ -36,8 +36,8 @@ var (
 		"The minimum time before the broker renews a credential, in seconds.", noEffect)
 	_ = brokerKey[int16]("sasl.login.refresh.buffer.seconds", "300", Rule{}, Medium, PerBroker,
 		"If possible, the broker renews a credential at least this time before the credential expires, in seconds.", noEffect)
-	_ = brokerKey[string]("sasl.kerberos.service.name", null, Rule{}, Medium, PerBroker,
-		"The name in the Kerberos principal of the brokers.", noEffect)
+	KerberosServiceName = brokerKey[string]("sasl.kerberos.service.name", null, Rule{}, Medium, PerBroker,
+		"The name in the Kerberos principal of the brokers.")
 	_ = brokerKey[string]("sasl.kerberos.kinit.cmd", "/usr/bin/kinit", Rule{}, Medium, PerBroker,
 		"The path of the Kerberos command kinit.", noEffect)
 	_ = brokerKey[float64]("sasl.kerberos.ticket.renew.window.factor", "0.8", Rule{}, Medium, PerBroker,
@@ -46,8 +46,8 @@ var (
 		"The broker delays the renewal of a ticket by a random time. This value is the maximum of the delay, as a part of the ticket's lifetime.", noEffect)
 	_ = brokerKey[int64]("sasl.kerberos.min.time.before.relogin", "60000", Rule{}, Medium, PerBroker,
 		"The minimum time between two Kerberos logins, in milliseconds.", noEffect)
-	_ = brokerKey[[]string]("sasl.kerberos.principal.to.local.rules", "DEFAULT", list(), Medium, PerBroker,
-		"Rules that turn a Kerberos principal into a short name. The first matching rule applies.", noEffect)
+	KerberosRules = brokerKey[[]string]("sasl.kerberos.principal.to.local.rules", "DEFAULT", list(), Medium, PerBroker,
+		"Rules that turn a Kerberos principal into a short name. The first matching rule applies.")
 	OAuthTokenEndpointURL = brokerKey[string]("sasl.oauthbearer.token.endpoint.url", null, Rule{}, Medium, ReadOnly,
 		"The source of tokens: a URL of the identity provider or a file.")
 	OAuthJWKSEndpointURL = brokerKey[string]("sasl.oauthbearer.jwks.endpoint.url", null, Rule{}, Medium, ReadOnly,

@@ -10,6 +10,7 @@ import (
 
 	"blumfeld/broker/config"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/kerberos"
 )
 
 // Options configure the doors of a node.
@@ -23,6 +24,8 @@ type Options struct {
 	Image  func() *metadata.Image
 	Now    func() time.Time
 	Logger *slog.Logger
+
+	replays *kerberos.Replays // one for all listeners, or a login at one could be replayed at another
 }
 
 // Doors has the door of each secured listener, by its name.
@@ -31,6 +34,7 @@ type Doors map[string]*Door
 // New reads the certificates and logins of all listeners. A setting that it cannot honour is an error.
 func New(o Options) (Doors, error) {
 	doors := make(Doors)
+	o.replays = new(kerberos.Replays)
 	for _, l := range append(o.Listeners.Controller, o.Listeners.Bound...) {
 		if !l.HasTLS() && !l.HasSASL() {
 			continue

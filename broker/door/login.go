@@ -85,7 +85,7 @@ func (l *login) step(ctx context.Context, size int32) error {
 func (l *login) answer(frame []byte) ([]byte, error) {
 	if l.bare {
 		reply, _, refusal := l.session.Authenticate(frame, l.now())
-		if refusal != nil {
+		if refusal != nil || l.session.Login() != nil && l.session.Mechanism() == sasl.GSSAPI { // there the client has the last word
 			return nil, nil
 		}
 		return append(binary.BigEndian.AppendUint32(nil, uint32(len(reply))), reply...), nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"blumfeld/broker/config"
+	"blumfeld/internal/kerberos"
 	"blumfeld/security/sasl"
 )
 
@@ -37,6 +38,9 @@ func mechanism(o Options, listener, name string) (sasl.Mechanism, error) {
 		users := sasl.NewPlainUsers(module.Options)
 		return sasl.Mechanism{Begin: users.Begin, CheckPassword: users.CheckPassword}, err
 	}
+	if name == sasl.GSSAPI {
+		return gssapi(o, listener)
+	}
 	module, err := o.Values.OptionalLoginModule(listener, name)
 	if err != nil {
 		return sasl.Mechanism{}, err
@@ -49,4 +53,18 @@ func mechanism(o Options, listener, name string) (sasl.Mechanism, error) {
 	}
 	check, err := bearer(o, listener, module.Options)
 	return sasl.Mechanism{Begin: check.Begin, CheckBearer: check}, err
+}
+
+// gssapi accepts tickets for the principal with which the node also logs in.
+func gssapi(o Options, listener string) (sasl.Mechanism, error) {
+	own, err := o.Values.ClientLogin(listener, sasl.GSSAPI)
+	if err != nil {
+		return sasl.Mechanism{}, fmt.Errorf("%s has %s, which is Kerberos and Kafka's default: %w", config.SASLEnabledMechanisms.Name(), sasl.GSSAPI, err)
+	}
+	module, err := kerberos.ReadModule(own.Module.Options, own.ServiceName, own.Java)
+	if err != nil {
+		return sasl.Mechanism{}, err
+	}
+	acceptor, err := module.Acceptor(own.Rules, o.replays)
+	return sasl.Mechanism{Begin: acceptor.Begin}, err
 }

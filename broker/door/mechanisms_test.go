@@ -54,8 +54,8 @@ func TestSASLSettingsThatStopTheStart(t *testing.T) {
 	const issuer, audience = "sasl.oauthbearer.expected.issuer=a", "sasl.oauthbearer.expected.audience=b"
 	const validator = "listener.name.out.oauthbearer.sasl.server.callback.handler.class=org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
 	for _, c := range [][]string{ // a part of the error, and the properties
-		{"no Kerberos"},
-		{"no Kerberos", "sasl.enabled.mechanisms=PLAIN,GSSAPI"},
+		{"Kerberos and Kafka's default"},
+		{"needs listener.name.out.gssapi.sasl.jaas.config", "sasl.enabled.mechanisms=SCRAM-SHA-256,GSSAPI"},
 		{"no SASL mechanism", "sasl.enabled.mechanisms=plain"},
 		{"needs listener.name.out.plain.sasl.jaas.config", "sasl.enabled.mechanisms=PLAIN", "sasl.jaas.config=" + sasl.PlainModule + " required;"},
 		{"must begin with " + sasl.PlainModule, "sasl.enabled.mechanisms=PLAIN", plainLine + sasl.ScramModule + ` required user_a="hidden";`},

@@ -11,12 +11,23 @@ import (
 // FileProperty is the system property that names Java's login file.
 const FileProperty = "java.security.auth.login.config"
 
+// The properties for the files of Kerberos. The variables KRB5_CONFIG and KRB5CCNAME give their defaults. Java has no property for the second.
+const (
+	KerberosProperty    = "java.security.krb5.conf"
+	TicketCacheProperty = "KRB5CCNAME"
+)
+
 // Java has the system properties that a JVM would have. The nil Java has none.
 type Java map[string]string
 
 // JavaOf reads the options -Dname=value in the variables that reach Kafka's JVM. A later option wins.
 func JavaOf(getenv func(string) string) Java {
 	j := Java{"/": "/", "file.separator": "/", "user.home": getenv("HOME"), "user.name": getenv("USER")}
+	for property, variable := range map[string]string{KerberosProperty: "KRB5_CONFIG", TicketCacheProperty: "KRB5CCNAME"} {
+		if value := getenv(variable); value != "" {
+			j[property] = value
+		}
+	}
 	for _, variable := range []string{"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "KAFKA_OPTS"} {
 		for _, option := range words(getenv(variable)) {
 			if property, ok := strings.CutPrefix(option, "-D"); ok {

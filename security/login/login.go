@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"blumfeld/internal/kerberos"
 	"blumfeld/security/jaas"
 	"blumfeld/security/oauth"
 	"blumfeld/security/sasl"
@@ -25,6 +27,12 @@ import (
 type Config struct {
 	Mechanism string
 	Module    jaas.Module
+
+	// These are for GSSAPI.
+	ServiceName string
+	Java        jaas.Java
+	Rules       []string                                                    // the broker's sasl.kerberos.principal.to.local.rules; only Principal needs them
+	DialKDC     func(ctx context.Context, address string) (net.Conn, error) // nil: through the operating system
 
 	// The rest is for OAUTHBEARER. Without a TokenURL, the module must describe an unsecured token.
 	TokenURL     string
@@ -42,7 +50,8 @@ func FromProperties(p map[string]string, java jaas.Java) (c Config, err error) {
 	}
 	get := func(key string) string { return strings.TrimSpace(p["sasl."+key]) }
 	c = Config{
-		Mechanism: cmp.Or(get("mechanism"), "GSSAPI"), TokenURL: get("oauthbearer.token.endpoint.url"), SubjectClaim: get("oauthbearer.sub.claim.name"),
+		Mechanism: cmp.Or(get("mechanism"), sasl.GSSAPI), ServiceName: get("kerberos.service.name"), Java: java,
+		TokenURL: get("oauthbearer.token.endpoint.url"), SubjectClaim: get("oauthbearer.sub.claim.name"),
 		Client: oauth.Client{
 			ID: get("oauthbearer.client.credentials.client.id"), Secret: get("oauthbearer.client.credentials.client.secret"), Scope: get("oauthbearer.scope"),
 		},
@@ -69,6 +78,16 @@ func (c Config) New() (kgosasl.Mechanism, error) {
 	if c.Mechanism == sasl.OAuthBearer {
 		return c.bearer()
 	}
+	if c.Mechanism == sasl.GSSAPI {
+		m, err := kerberos.ReadModule(c.Module.Options, c.ServiceName, c.Java)
+		if err == nil {
+			_, err = m.Identity()
+		}
+		if err != nil {
+			return nil, err
+		}
+		return &kerberos.Client{Identity: m.Identity, Dial: c.DialKDC}, nil
+	}
 	user, password := c.Module.Options["username"], c.Module.Options["password"]
 	if user == "" || password == "" {
 		return nil, fmt.Errorf("%s needs a JAAS module with the options username and password", c.Mechanism)
@@ -86,6 +105,9 @@ func (c Config) New() (kgosasl.Mechanism, error) {
 // checkModule accepts the modules of PLAIN and SCRAM in place of each other: on a client, both only hold a name and a password.
 func (c Config) checkModule() error {
 	want, err := sasl.ModuleOf(c.Mechanism)
+	if want == sasl.KerberosModule && c.Module.Class != want {
+		return fmt.Errorf("%s, which is Kafka's default mechanism, is Kerberos and needs the JAAS module %s", c.Mechanism, want)
+	}
 	if class := c.Module.Class; err == nil && class != "" && class != want && (want == sasl.OAuthModule || class != sasl.PlainModule && class != sasl.ScramModule) {
 		return fmt.Errorf("%s needs the JAAS module %s", c.Mechanism, want)
 	}
@@ -94,6 +116,13 @@ func (c Config) checkModule() error {
 
 // Principal returns the principal that the login gives. With OAUTHBEARER, it gets a token for that.
 func (c Config) Principal(ctx context.Context) (string, error) {
+	if c.Mechanism == sasl.GSSAPI {
+		m, err := kerberos.ReadModule(c.Module.Options, c.ServiceName, c.Java)
+		if err != nil {
+			return "", err
+		}
+		return m.Principal(c.Rules)
+	}
 	if c.Mechanism != sasl.OAuthBearer {
 		if user := c.Module.Options["username"]; user != "" {
 			return "User:" + user, nil

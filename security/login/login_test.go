@@ -28,7 +28,7 @@ func TestFromProperties(t *testing.T) {
 		{"mechanism=SCRAM-SHA-512|jaas.config=" + sasl.ScramModule + ` required username=id password=x tokenauth=TRUE;`, "User:id", ",tokenauth=true", ""},
 		{"mechanism=OAUTHBEARER|jaas.config=" + sasl.OAuthModule + ` required unsecuredLoginStringClaim_sub="bob" unsecuredLoginExtension_a="b";`, "User:bob", ".\x01a=b\x01", ""},
 		{"mechanism=OAUTHBEARER|oauthbearer.sub.claim.name=email|oauthbearer.token.endpoint.url=file:" + dir + "/token", "User:a@b", "auth=Bearer " + token, ""},
-		{"jaas.config=" + sasl.PlainModule + user, "", "", "no Kerberos"},
+		{"jaas.config=" + sasl.PlainModule + user, "", "", "is Kerberos and needs the JAAS module"},
 		{"mechanism=AWS_MSK_IAM", "", "", "no SASL mechanism"},
 		{"mechanism=SCRAM-SHA-256", "", "", "username and password"},
 		{"mechanism=PLAIN|jaas.config=com.example.Module" + user, "", "", "needs the JAAS module"},

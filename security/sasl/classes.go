@@ -13,6 +13,8 @@ const (
 	PlainModule = javaPackage + "plain.PlainLoginModule"
 	ScramModule = javaPackage + "scram.ScramLoginModule"
 	OAuthModule = javaPackage + "oauthbearer.OAuthBearerLoginModule"
+
+	KerberosModule = "com.sun.security.auth.module.Krb5LoginModule"
 )
 
 // ModuleOf returns the class of a mechanism's JAAS module.
@@ -24,13 +26,13 @@ func ModuleOf(mechanism string) (string, error) {
 		return ScramModule, nil
 	case OAuthBearer:
 		return OAuthModule, nil
-	case "GSSAPI":
-		return "", fmt.Errorf("GSSAPI, which is Kafka's default, does not work, because Blumfeld has no Kerberos: use %s", allMechanisms)
+	case GSSAPI:
+		return KerberosModule, nil
 	}
 	return "", fmt.Errorf("there is no SASL mechanism %q: use %s", mechanism, allMechanisms)
 }
 
-const allMechanisms = ScramSHA256 + ", " + ScramSHA512 + ", " + Plain + " or " + OAuthBearer
+const allMechanisms = ScramSHA256 + ", " + ScramSHA512 + ", " + Plain + ", " + OAuthBearer + " or " + GSSAPI
 
 // CheckClass returns an error if a key of a broker or a client names a class whose work Blumfeld does not do. Other keys are no error.
 func CheckClass(key, class string) error {
@@ -39,12 +41,12 @@ func CheckClass(key, class string) error {
 	case "principal.builder.class":
 		known = []string{"authenticator.DefaultKafkaPrincipalBuilder"}
 	case "sasl.login.class":
-		known = []string{"authenticator.DefaultLogin", "oauthbearer.internals.OAuthBearerRefreshingLogin"}
+		known = []string{"authenticator.DefaultLogin", "oauthbearer.internals.OAuthBearerRefreshingLogin", "kerberos.KerberosLogin"}
 	case "sasl.server.callback.handler.class":
 		known = []string{
 			"oauthbearer.OAuthBearerValidatorCallbackHandler", "oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
 			"oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler",
-			"plain.internals.PlainServerCallbackHandler", "scram.internals.ScramServerCallbackHandler",
+			"plain.internals.PlainServerCallbackHandler", "scram.internals.ScramServerCallbackHandler", "authenticator.SaslServerCallbackHandler",
 		}
 	case "sasl.login.callback.handler.class":
 		known = []string{
@@ -52,7 +54,7 @@ func CheckClass(key, class string) error {
 			"oauthbearer.internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler",
 		}
 	case "sasl.client.callback.handler.class":
-		known = []string{"authenticator.SaslClientCallbackHandler", "oauthbearer.internals.OAuthBearerSaslClientCallbackHandler"}
+		known = []string{"authenticator.SaslClientCallbackHandler", "oauthbearer.internals.OAuthBearerSaslClientCallbackHandler", "kerberos.KerberosClientCallbackHandler"}
 	case "sasl.oauthbearer.jwt.retriever.class":
 		known = []string{"oauthbearer.DefaultJwtRetriever", "oauthbearer.ClientCredentialsJwtRetriever", "oauthbearer.FileJwtRetriever"}
 	case "sasl.oauthbearer.jwt.validator.class":

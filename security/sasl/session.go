@@ -18,6 +18,7 @@ const (
 	ScramSHA256 = "SCRAM-SHA-256"
 	ScramSHA512 = "SCRAM-SHA-512"
 	OAuthBearer = "OAUTHBEARER"
+	GSSAPI      = "GSSAPI"
 )
 
 // Login is what a client has proved.
@@ -50,7 +51,7 @@ type Server map[string]Mechanism
 // Names returns the names of the mechanisms.
 func (s Server) Names() []string { return slices.Sorted(maps.Keys(s)) }
 
-// maxSteps ends an exchange that would go on for ever. SCRAM and a refused token need two steps.
+// maxSteps ends an exchange that would go on for ever. SCRAM and a refused token need two steps, and Kerberos up to three.
 const maxSteps = 4
 
 // Session is the state of one connection. After an error of Handshake or Authenticate, the connection must end: see Err.

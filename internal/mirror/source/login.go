@@ -8,6 +8,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 	"time"
@@ -15,10 +16,12 @@ import (
 	kgosasl "github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 
+	"blumfeld/internal/kerberos"
 	"blumfeld/security/certs"
 	"blumfeld/security/jaas"
 	"blumfeld/security/login"
 	"blumfeld/security/oauth"
+	"blumfeld/security/sasl"
 )
 
 const (
@@ -57,6 +60,8 @@ type storedSASL struct {
 	Scope    string     `json:"scope,omitempty"`
 	TokenURL string     `json:"token_url,omitempty"`
 	TokenTLS *storedTLS `json:"token_tls,omitempty"`
+
+	Kerberos *kerberos.Identity `json:"kerberos,omitempty"`
 }
 
 // credentials are a login that is ready for use.
@@ -117,6 +122,11 @@ func (d Dialer) mechanism(s *storedSASL) (kgosasl.Mechanism, error) {
 		return nil, errors.New(mskIAM + " needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment of this command: the brokers do not use their own role")
 	case s.Mechanism == mskIAM:
 		return aws.Auth{AccessKey: s.ID, SecretKey: s.Secret, SessionToken: s.Token, UserAgent: "blumfeld"}.AsManagedStreamingIAMMechanism(), nil
+	case s.Mechanism == sasl.GSSAPI && s.Kerberos != nil: // without a module, c.New refuses GSSAPI
+		return &kerberos.Client{
+			Identity: func() (kerberos.Identity, error) { return *s.Kerberos, nil },
+			Dial:     func(ctx context.Context, address string) (net.Conn, error) { return d.dial(ctx, address, nil) },
+		}, nil
 	case s.Token != "":
 		c.Tokens = func(context.Context, time.Time) (string, error) { return s.Token, nil }
 	case s.TokenURL != "":

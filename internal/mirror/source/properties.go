@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"blumfeld/internal/kafka/clientconfig"
+	"blumfeld/internal/kerberos"
 	"blumfeld/security/jaas"
 	"blumfeld/security/login"
 	"blumfeld/security/oauth"
@@ -87,6 +88,9 @@ func readSASL(p map[string]string, getenv func(string) string) (*storedSASL, err
 		return nil, err
 	}
 	o := c.Module.Options
+	if c.Mechanism == sasl.GSSAPI {
+		return readKerberos(c)
+	}
 	s := &storedSASL{Mechanism: c.Mechanism, Options: o}
 	switch {
 	case c.Mechanism != sasl.OAuthBearer || c.TokenURL == "":
@@ -99,6 +103,15 @@ func readSASL(p map[string]string, getenv func(string) string) (*storedSASL, err
 	// A module that is copied from a broker has the passwords of all users.
 	maps.DeleteFunc(o, func(key, _ string) bool { return strings.HasPrefix(key, "ssl.") || strings.HasPrefix(key, "user_") })
 	return s, err
+}
+
+func readKerberos(c login.Config) (*storedSASL, error) {
+	module, err := kerberos.ReadModule(c.Module.Options, c.ServiceName, c.Java)
+	if err != nil {
+		return nil, err
+	}
+	id, err := module.Identity()
+	return &storedSASL{Mechanism: c.Mechanism, Kerberos: &id}, err
 }
 
 func readToken(fileURL string) (string, error) {

@@ -1,0 +1,94 @@
+package kerberos
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"golang.org/x/crypto/cryptobyte"
+)
+
+// Ticket is a ticket with what its client must know about it.
+type Ticket struct {
+	Client  Name      `json:"client"`
+	Service Name      `json:"service"`
+	Bytes   []byte    `json:"bytes"`
+	Key     Key       `json:"key"`
+	Ends    time.Time `json:"ends"`
+}
+
+// readCache returns the ticket that kinit has left in a file. It may have expired.
+func readCache(location string) (Ticket, error) {
+	path := withoutScheme(location)
+	if kind, _, ok := strings.Cut(path, ":"); ok && !strings.Contains(kind, "/") {
+		return Ticket{}, fmt.Errorf("the ticket cache %s is no file: set KRB5CCNAME=FILE:PATH, and run kinit", location)
+	}
+	data, err := readFile(path)
+	if err != nil {
+		return Ticket{}, fmt.Errorf("there is no ticket, so run kinit: %w", err)
+	}
+	t, ok := parseCache(data)
+	if !ok {
+		return Ticket{}, fmt.Errorf("%s is no ticket cache, or has no ticket-granting ticket: run kinit", path)
+	}
+	return t, nil
+}
+
+// parseCache reads version 4 of MIT's format. gokrb5's parser allocates whatever a damaged file says.
+func parseCache(data []byte) (newest Ticket, ok bool) {
+	r := cacheReader{rest: data}
+	if r.number(2) != 0x0504 {
+		return Ticket{}, false
+	}
+	r.take(r.number(2)) // the header
+	owner := r.name()
+	for len(r.rest) > 0 {
+		t := Ticket{Client: r.name(), Service: r.name(), Key: Key{Type: int32(r.number(2)), Value: r.counted()}}
+		r.take(8) // the times of the login and of the start
+		t.Ends = time.Unix(int64(r.number(4)), 0)
+		r.take(9)     // the end of renewals, and flags
+		for range 2 { // addresses, and data for authorization
+			for n := r.number(4); n > 0 && !r.failed; n-- {
+				r.take(2)
+				r.counted()
+			}
+		}
+		t.Bytes = r.counted()
+		r.counted() // a second ticket
+		if !r.failed && t.Client.equal(owner) && t.Service.equal(grantor(owner.Realm, owner.Realm)) && t.Ends.After(newest.Ends) {
+			newest, ok = t, true
+		}
+	}
+	return newest, ok
+}
+
+// cacheReader returns zeros after its first failure.
+type cacheReader struct {
+	rest   cryptobyte.String
+	failed bool
+}
+
+func (r *cacheReader) take(n uint32) (b []byte) {
+	if !r.rest.ReadBytes(&b, int(n)) {
+		r.rest, r.failed = nil, true
+	}
+	return b
+}
+
+func (r *cacheReader) number(size uint32) (n uint32) {
+	for _, b := range r.take(size) {
+		n = n<<8 | uint32(b)
+	}
+	return n
+}
+
+func (r *cacheReader) counted() []byte { return r.take(r.number(4)) }
+
+func (r *cacheReader) name() (n Name) {
+	r.take(4) // its type
+	parts := r.number(4)
+	for n.Realm = string(r.counted()); parts > 0 && !r.failed; parts-- {
+		n.Parts = append(n.Parts, string(r.counted()))
+	}
+	return n
+}

@@ -1,0 +1,175 @@
+package kerberos
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/oiweiwei/gokrb5.fork/v9/crypto"
+	"github.com/oiweiwei/gokrb5.fork/v9/iana"
+	"github.com/oiweiwei/gokrb5.fork/v9/iana/chksumtype"
+	"github.com/oiweiwei/gokrb5.fork/v9/iana/flags"
+	"github.com/oiweiwei/gokrb5.fork/v9/iana/keyusage"
+	"github.com/oiweiwei/gokrb5.fork/v9/iana/msgtype"
+	"github.com/oiweiwei/gokrb5.fork/v9/messages"
+	"github.com/oiweiwei/gokrb5.fork/v9/types"
+	kgosasl "github.com/twmb/franz-go/pkg/sasl"
+
+	"blumfeld/security/sasl"
+)
+
+const (
+	// doubtTime is the least age at which a ticket is replaced because a login with it has not succeeded.
+	doubtTime = 2 * time.Second
+	maxHosts  = 1024
+)
+
+// Client is the mechanism for franz-go. It gets a ticket when a login needs one, so it has no goroutine.
+type Client struct {
+	// Identity is called for each new ticket, so that new files count.
+	Identity func() (Identity, error)
+	// Dial connects to a KDC with TCP. nil: through the operating system.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
+
+	resolver resolver // nil: the system's
+
+	mu      sync.Mutex
+	tickets map[string]*held // by the host
+	goodKDC string           // the address that has answered last
+}
+
+// held is the ticket for one host.
+type held struct {
+	Ticket
+	got time.Time
+	// unproved is true from the start of a login until the broker accepts the ticket. A broker with a new key never does. Client.mu guards it.
+	unproved bool
+}
+
+// Name implements sasl.Mechanism.
+func (*Client) Name() string { return sasl.GSSAPI }
+
+// Authenticate implements sasl.Mechanism. The broker must prove its identity too.
+func (c *Client) Authenticate(ctx context.Context, address string) (kgosasl.Session, []byte, error) {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		host = address
+	}
+	t, err := c.ticket(ctx, strings.ToLower(strings.TrimSuffix(host, ".")))
+	if err != nil {
+		return nil, nil, Error{err}
+	}
+	wishes := make([]byte, wishesSize)
+	binary.LittleEndian.PutUint32(wishes, 16) // the size of the channel bindings, which stay zero
+	wishes[wishesAt] = wishMutual | wishSigned
+	request, auth, err := t.present(types.Checksum{CksumType: chksumtype.GSSAPI, Checksum: wishes}, keyusage.AP_REQ_AUTHENTICATOR, flags.APOptionMutualRequired)
+	if err != nil {
+		return nil, nil, Error{err}
+	}
+	return &session{client: c, ticket: t, sent: auth}, frame(requestToken, request), nil
+}
+
+// Error is a login that has failed on the client's side. It hides its cause, so that nobody takes a KDC's silence for the broker's.
+type Error struct{ cause error }
+
+func (e Error) Error() string { return "Kerberos: " + e.cause.Error() }
+
+// ticket replaces a ticket after 80 % of its life. While the KDC fails, the old one stays in use.
+func (c *Client) ticket(ctx context.Context, host string) (*held, error) {
+	now := time.Now()
+	c.mu.Lock()
+	old := c.tickets[host]
+	valid := old != nil && now.Before(old.Ends)
+	fresh := valid && now.Sub(old.got) < old.Ends.Sub(old.got)/5*4 && (!old.unproved || now.Sub(old.got) < doubtTime)
+	if valid {
+		old.unproved = true
+	}
+	c.mu.Unlock()
+	if fresh {
+		return old, nil
+	}
+	if valid { // leave time for the login
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, kdcTime*3/2)
+		defer cancel()
+	}
+	t, err := c.fetch(ctx, host)
+	if err != nil && valid {
+		return old, nil
+	} else if err != nil {
+		return nil, err
+	}
+	next := &held{Ticket: t, got: now, unproved: true}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.tickets == nil || len(c.tickets) >= maxHosts {
+		c.tickets = make(map[string]*held)
+	}
+	c.tickets[host] = next
+	return next, nil
+}
+
+// present returns an AP-REQ, which has the ticket and the proof that the sender knows its key.
+func (t Ticket) present(sum types.Checksum, usage uint32, options ...int) (_ []byte, auth types.Authenticator, err error) {
+	request := messages.APReq{PVNO: iana.PVNO, MsgType: msgtype.KRB_AP_REQ, APOptions: types.NewKrbFlags()}
+	types.SetFlags(&request.APOptions, options)
+	if !parse(request.Ticket.Unmarshal, t.Bytes) {
+		return nil, auth, errors.New("the ticket is damaged")
+	}
+	if auth, err = types.NewAuthenticator(t.Client.Realm, t.Client.wire()); err != nil {
+		return nil, auth, err
+	}
+	auth.Cksum = sum
+	plain, err := auth.Marshal()
+	if err != nil {
+		return nil, auth, err
+	}
+	if request.EncryptedAuthenticator, err = crypto.GetEncryptedData(plain, t.Key.wire(), usage, 0); err != nil {
+		return nil, auth, err
+	}
+	message, err := request.Marshal()
+	return message, auth, err
+}
+
+// session is one login of a Client.
+type session struct {
+	client  *Client
+	ticket  *held
+	sent    types.Authenticator
+	wrapper *wrapper // nil until the broker has proved its identity
+}
+
+// Challenge implements sasl.Session.
+func (s *session) Challenge(token []byte) (done bool, reply []byte, err error) {
+	if done = s.wrapper != nil; !done {
+		err = s.checkProof(token)
+	} else if err = s.wrapper.checkLayer(token); err == nil {
+		reply, err = s.wrapper.wrap([]byte(noLayer))
+	}
+	if err != nil {
+		return false, nil, Error{err}
+	}
+	return done, reply, nil
+}
+
+func (s *session) checkProof(token []byte) error {
+	var reply messages.APRep
+	var proof messages.EncAPRepPart
+	message, ok := unframe(replyToken, token)
+	if !ok || !parse(reply.Unmarshal, message) || !s.ticket.Key.open(reply.EncPart.Cipher, keyusage.AP_REP_ENCPART, proof.Unmarshal) ||
+		proof.CTime.Unix() != s.sent.CTime.Unix() || proof.Cusec != s.sent.Cusec {
+		return errors.New("the broker has not proved its identity")
+	}
+	s.client.mu.Lock()
+	s.ticket.unproved = false
+	s.client.mu.Unlock()
+	s.wrapper = &wrapper{key: s.ticket.Key, sequence: uint32(s.sent.SeqNumber)}
+	if proof.Subkey.KeyType != 0 {
+		s.wrapper.key, s.wrapper.flags = keyOf(proof.Subkey), withAcceptorKey
+	}
+	return s.wrapper.checkKey()
+}

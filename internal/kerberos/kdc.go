@@ -1,0 +1,155 @@
+package kerberos
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/oiweiwei/gokrb5.fork/v9/iana/errorcode"
+	"github.com/oiweiwei/gokrb5.fork/v9/iana/patype"
+	"github.com/oiweiwei/gokrb5.fork/v9/messages"
+	"github.com/oiweiwei/gokrb5.fork/v9/types"
+)
+
+const (
+	kdcTime = 3 * time.Second // for one request at one KDC
+	maxKDCs = 8
+)
+
+type resolver interface {
+	LookupSRV(ctx context.Context, service, protocol, name string) (string, []*net.SRV, error)
+	LookupAddr(ctx context.Context, address string) ([]string, error)
+	LookupCNAME(ctx context.Context, host string) (string, error)
+}
+
+func (c *Client) dns() resolver { return cmp.Or[resolver](c.resolver, net.DefaultResolver) }
+
+// kdcs returns the addresses of a realm's KDCs, from krb5.conf or else from DNS.
+func (c *Client) kdcs(ctx context.Context, conf Conf, realm string) (addresses []string) {
+	for _, value := range conf["realms "+realm+" kdc"] {
+		value, _, _ = strings.Cut(value, "#")
+		for address := range strings.FieldsSeq(value) {
+			address = strings.TrimPrefix(address, "tcp/")
+			if _, _, err := net.SplitHostPort(address); err != nil {
+				address = net.JoinHostPort(strings.Trim(address, "[]"), "88")
+			}
+			addresses = append(addresses, address)
+		}
+	}
+	if addresses == nil && conf.flag("dns_lookup_kdc", true) {
+		_, records, _ := c.dns().LookupSRV(ctx, "kerberos", "tcp", realm+".")
+		for _, r := range records {
+			addresses = append(addresses, net.JoinHostPort(strings.TrimSuffix(r.Target, "."), strconv.Itoa(int(r.Port))))
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i := slices.Index(addresses, c.goodKDC); i > 0 {
+		addresses[0], addresses[i] = addresses[i], addresses[0]
+	}
+	return addresses[:min(len(addresses), maxKDCs)]
+}
+
+// ask sends a request for a service's ticket to the first KDC of its realm that answers. Each KDC must have TCP (RFC 4120, section 7.2.2).
+func (c *Client) ask(ctx context.Context, id Identity, service Name, marshal func() ([]byte, error)) ([]byte, error) {
+	request, err := marshal()
+	if err != nil {
+		return nil, err
+	}
+	var first error
+	for _, address := range c.kdcs(ctx, id.Conf, service.Realm) {
+		answer, err := c.send(ctx, address, request)
+		if err != nil {
+			first = cmp.Or(first, fmt.Errorf("no KDC of %.100q answers: %.100q: %w", service.Realm, address, err))
+			continue
+		}
+		r := refusal{client: id.Name, service: service, skew: id.Conf.skew(), received: time.Now()}
+		refused := parse(r.Unmarshal, answer)
+		if refused && r.ErrorCode == errorcode.KDC_ERR_SVC_UNAVAILABLE {
+			first = cmp.Or(first, errors.New(r.Error()))
+			continue
+		}
+		c.mu.Lock()
+		c.goodKDC = address
+		c.mu.Unlock()
+		if refused {
+			return nil, r
+		}
+		return answer, nil
+	}
+	return nil, cmp.Or(first, fmt.Errorf("krb5.conf has no kdc for the realm %.100q", service.Realm))
+}
+
+func (c *Client) send(ctx context.Context, address string, request []byte) (_ []byte, err error) {
+	ctx, cancel := context.WithTimeout(ctx, kdcTime)
+	defer cancel()
+	var nc net.Conn
+	if c.Dial != nil {
+		nc, err = c.Dial(ctx, address)
+	} else {
+		nc, err = new(net.Dialer).DialContext(ctx, "tcp", address)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer nc.Close()
+	defer context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })()
+	if _, err := nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(request))), request...)); err != nil {
+		return nil, err
+	}
+	var size uint32
+	if err := binary.Read(nc, binary.BigEndian, &size); err != nil {
+		return nil, err
+	}
+	if size > maxMessage {
+		return nil, fmt.Errorf("its answer is larger than %d KiB, so it is no KDC", maxMessage>>10)
+	}
+	answer := make([]byte, size)
+	_, err = io.ReadFull(nc, answer)
+	return answer, err
+}
+
+// refusal is an error from a KDC.
+type refusal struct {
+	messages.KRBError
+	client, service Name
+	skew            time.Duration
+	received        time.Time
+}
+
+func (r refusal) Error() string {
+	switch ahead := r.STime.Sub(r.received); {
+	case r.ErrorCode == errorcode.KDC_ERR_C_PRINCIPAL_UNKNOWN:
+		return fmt.Sprintf("the KDC does not know %.200q", r.client)
+	case r.ErrorCode == errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN:
+		return fmt.Sprintf("the KDC does not know %.200q: check sasl.kerberos.service.name and the broker's host name", r.service)
+	case r.ErrorCode == errorcode.KRB_AP_ERR_SKEW || ahead.Abs() > r.skew:
+		return clockError("the KDC", "this machine", ahead, r.skew).Error()
+	case r.ErrorCode == errorcode.KDC_ERR_PREAUTH_FAILED:
+		return wrongKey(r.client).Error()
+	}
+	return fmt.Sprintf("the KDC refuses %.200q a ticket for %.200q: %s %.100q", r.client, r.service, errorcode.Lookup(r.ErrorCode), r.EText)
+}
+
+// keyTypes returns the types of keys with which the KDC wants a timestamp.
+func (r refusal) keyTypes() (wanted []int32) {
+	var methods types.PADataSequence
+	parse(methods.Unmarshal, r.EData)
+	for _, m := range methods {
+		var info types.ETypeInfo2
+		if m.PADataType == patype.PA_ETYPE_INFO2 && parse(info.Unmarshal, m.PADataValue) {
+			for _, entry := range info {
+				wanted = append(wanted, entry.EType)
+			}
+		}
+	}
+	return wanted
+}

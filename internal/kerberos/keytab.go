@@ -1,0 +1,94 @@
+package kerberos
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/oiweiwei/gokrb5.fork/v9/keytab"
+	"github.com/oiweiwei/gokrb5.fork/v9/types"
+
+	"blumfeld/internal/lib/textfile"
+)
+
+// Key is a long-term key of a principal, or the key of a session.
+type Key struct {
+	Type    int32  `json:"type"`
+	Value   []byte `json:"value"`
+	Version uint32 `json:"version,omitempty"`
+}
+
+func keyOf(k types.EncryptionKey) Key { return Key{Type: k.KeyType, Value: k.KeyValue} }
+
+func (k Key) wire() types.EncryptionKey {
+	return types.EncryptionKey{KeyType: k.Type, KeyValue: k.Value}
+}
+
+// keytabFile has the keys of one principal.
+type keytabFile struct {
+	path  string
+	owner Name
+	last  atomic.Pointer[keytabContent]
+}
+
+type keytabContent struct {
+	bytes []byte
+	keys  []Key
+}
+
+// keys reads the file, so that a new key counts at once. The newest key is first. With an error come the keys of the last success, because
+// somebody may just be writing the file.
+func (f *keytabFile) keys() ([]Key, error) {
+	last := cmp.Or(f.last.Load(), new(keytabContent))
+	data, err := readFile(f.path)
+	if err != nil {
+		return last.keys, fmt.Errorf("the keytab: %w", err)
+	}
+	if last.keys != nil && bytes.Equal(data, last.bytes) {
+		return last.keys, nil
+	}
+	var table keytab.Keytab
+	if !parse(table.Unmarshal, data) {
+		return last.keys, fmt.Errorf("%s is no keytab, or is damaged", f.path)
+	}
+	var keys []Key
+	var others []string
+	for _, e := range table.Entries {
+		if name := (Name{e.Principal.Components, e.Principal.Realm}); name.equal(f.owner) {
+			keys = append(keys, Key{e.Key.KeyType, e.Key.KeyValue, e.KVNO})
+		} else if len(others) < 5 && !slices.Contains(others, name.String()) {
+			others = append(others, name.String())
+		}
+	}
+	if keys == nil {
+		return last.keys, fmt.Errorf("the keytab %s has no key of %s, but of %.200q", f.path, f.owner, others)
+	}
+	slices.SortStableFunc(keys, func(a, b Key) int { return cmp.Compare(b.Version, a.Version) })
+	f.last.Store(&keytabContent{data, keys})
+	return keys, nil
+}
+
+func readFile(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	data, err := textfile.ReadAll(f, maxFile)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return data, nil
+}
+
+// withoutScheme returns the path of FILE:/path.
+func withoutScheme(location string) string {
+	for _, scheme := range []string{"FILE:", "WRFILE:", "file:"} {
+		location = strings.TrimPrefix(location, scheme)
+	}
+	return location
+}
