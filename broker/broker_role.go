@@ -20,7 +20,6 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/lib/background"
-	"blumfeld/security/quota"
 )
 
 // manyPartitions is the number of partitions from which a start leaves so much garbage that a collection is worth its time. An idle broker
@@ -176,7 +175,6 @@ func (p *partitions) apply(image *metadata.Image) {
 func (n *node) brokerDeps(brokers *peer.Brokers, p *partitions, c *coordinators.Coordinators) *api.Deps {
 	deps := n.newDeps(brokers)
 	deps.Partitions, deps.LeaderQuota, deps.BalanceQuota, deps.Pace = p.set, p.leaderQuota, p.balanceQuota, p.pace
-	deps.Meters = quota.NewMeters(n.Values.QuotaWindow(), n.Values.MutationWindow())
 	deps.Sessions = api.NewFetchSessions(config.MaxIncrementalFetchSessionCacheSlots.Of(n.Values), n.Now)
 	deps.Faults, deps.WasReset = n.allowFaults(), n.beforeReset != nil
 	deps.FetchMaxBytes = config.FetchMaxBytes.Of(n.Values)

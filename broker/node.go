@@ -37,6 +37,7 @@ import (
 	"blumfeld/internal/tier/snapshots"
 	"blumfeld/internal/tier/uploader"
 	"blumfeld/logstore"
+	"blumfeld/security/quota"
 )
 
 // stopGrace is how long the current requests may take when the broker stops.
@@ -294,7 +295,14 @@ func (n *node) reclaim(logs int) {
 func (n *node) startController(ctx context.Context) (Started, error) {
 	n.parts.push(n.cluster.Stop)
 	s := n.newServer(n.newDeps(n.connectBrokers()), nil)
-	limitConnections(s, n.Values)
+	configure := func(image *metadata.Image) {
+		v := api.EffectiveConfig(n.Values, settings.NodeID(n.Values), image)
+		limitConnections(s, v)
+		s.SetOverrides(v)
+		n.certificates.Apply(v)
+	}
+	configure(n.controller.Image())
+	n.parts.push(follow(n.controller, configure))
 	n.controllerMetrics.Store(n.collector(s, nil))
 	address, err := n.cluster.(*cluster.Member).Control(ctx, s) // a single node is always a broker too
 	if err != nil {
@@ -322,6 +330,7 @@ func (n *node) newDeps(brokers *peer.Brokers) *api.Deps {
 		Policy:              n.Values.Policy(),
 		Audit:               api.NewAudit(n.Logger, n.Now),
 		Controller:          n.controller,
+		Meters:              quota.NewMeters(n.Values.QuotaWindow(), n.Values.MutationWindow()),
 		ResponseMaxBytes:    api.DefaultResponseMaxBytes,
 		LogLevel:            n.LogLevel,
 		Now:                 n.Now,

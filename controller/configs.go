@@ -47,6 +47,8 @@ type ConfigChange struct {
 	// kind ConfigSet. Kafka's request AlterConfigs works like this. Kafka's request IncrementalAlterConfigs changes only the
 	// named keys.
 	Replace bool
+	// AnyNode allows the configuration of another broker or controller. An admin client that talks to controllers sends all to the active one.
+	AnyNode bool
 	// Permit can refuse the change after a look at the whole configuration before and after it. It can be nil, and can be called several times.
 	Permit func(before, after map[string]string) error
 }
@@ -83,7 +85,7 @@ func (c *Controller) planConfigs(img *metadata.Image, ch ConfigChange) (*change,
 	if err := CheckConfigOps(ch.Ops); err != nil {
 		return nil, err
 	}
-	if err := c.checkResourceType(ch.Resource); err != nil {
+	if err := c.checkResourceType(ch.Resource, ch.AnyNode); err != nil {
 		return nil, err
 	}
 	current, revision := img.Configs(ch.Resource)
@@ -177,8 +179,8 @@ func CheckConfigOps(ops []ConfigOp) error {
 }
 
 // checkResourceType returns an error if the type of the resource is unknown, or if the resource is a broker other than this
-// one.
-func (c *Controller) checkResourceType(r metadata.ConfigResource) error {
+// one without anyNode.
+func (c *Controller) checkResourceType(r metadata.ConfigResource, anyNode bool) error {
 	switch r.Type {
 	case metadata.ResourceTopic, metadata.ResourceClientMetrics, metadata.ResourceGroup:
 	case metadata.ResourceBroker:
@@ -189,7 +191,7 @@ func (c *Controller) checkResourceType(r metadata.ConfigResource) error {
 		if err != nil {
 			return refuse(kerr.InvalidRequest, "Node id must be an integer, but it is: %s", r.Name)
 		}
-		if int32(id) != c.opts.NodeID || r.Name != strconv.Itoa(int(id)) {
+		if int32(id) != c.opts.NodeID && !anyNode || r.Name != strconv.Itoa(int(id)) {
 			return refuse(kerr.InvalidRequest, "Unexpected broker id, expected %d, but received %s", c.opts.NodeID, r.Name)
 		}
 	default:
@@ -231,8 +233,9 @@ func (c *Controller) checkResourceExists(img *metadata.Image, r metadata.ConfigR
 			return nil
 		}
 		id, _ := strconv.Atoi(r.Name)
-		alone := c.onlyWriter() && id == int(c.opts.NodeID) // an import configures it before its first start
-		if _, ok := img.Broker(int32(id)); !ok && !alone {
+		// A single node is a voter too. An import configures it before its first start.
+		votes := slices.ContainsFunc(c.votersOf(img), func(v metadata.Voter) bool { return v.NodeID == int32(id) })
+		if _, ok := img.Broker(int32(id)); !ok && !votes {
 			return refuse(kerr.BrokerIDNotRegistered, "No node with id %d found.", id)
 		}
 	}

@@ -43,7 +43,7 @@ func apiVersions(_ context.Context, d *Deps, r *Request) Reply {
 		protocol.ConfirmVisitor(out)
 	}
 	table := Table()
-	if d.ControllerListener != "" && r.Listener == d.ControllerListener {
+	if d.ForControllers(r.Listener) {
 		table = ControllerTable()
 	}
 	out.ApiKeys = advertised(table)

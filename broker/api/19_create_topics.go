@@ -125,7 +125,7 @@ var timedOut = &controller.Error{Code: kerr.RequestTimedOut}
 // partitions. If the broker needs longer than the client's timeout, the response reports
 // success, because the change is already committed.
 func awaitServed(ctx context.Context, d *Deps, revision int64) {
-	if err := d.Partitions.Await(ctx, revision); err != nil {
+	if err := d.await(ctx, revision); err != nil {
 		d.Logger.Warn("a metadata change is committed, but this broker has not applied it yet", "revision", revision, "err", err)
 	}
 }
@@ -148,5 +148,5 @@ func createdConfigs(active, own config.Values, t *metadata.Topic) []kmsg.CreateT
 
 // dynamicConfig returns the broker's configuration, including changes at run time.
 func dynamicConfig(d *Deps) config.Values {
-	return EffectiveConfig(d.Config, d.NodeID, d.Partitions.Image())
+	return EffectiveConfig(d.Config, d.NodeID, d.served())
 }

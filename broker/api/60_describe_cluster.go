@@ -40,7 +40,7 @@ func describeCluster(_ context.Context, d *Deps, r *Request) Reply {
 	}
 	protocol.TellRelease(in, out, version.Number)
 	out.EndpointType = brokerEndpoint
-	if d.ControllerListener != "" && r.Listener == d.ControllerListener {
+	if d.ForControllers(r.Listener) {
 		out.EndpointType = controllerEndpoint
 	}
 	out.ControllerID = -1
@@ -61,6 +61,9 @@ func describeCluster(_ context.Context, d *Deps, r *Request) Reply {
 		out.ErrorMessage = kmsg.StringPtr(fmt.Sprintf("Unsupported endpoint type %d", asked))
 		return answer(out)
 	}
+	if in.IncludeClusterAuthorizedOperations {
+		out.ClusterAuthorizedOperations = r.clusterOperations()
+	}
 	if out.EndpointType == controllerEndpoint {
 		describeControllers(d, out)
 		return answer(out)
@@ -74,9 +77,6 @@ func describeCluster(_ context.Context, d *Deps, r *Request) Reply {
 		if b.NodeID == image.ControllerID() {
 			out.ControllerID = b.NodeID
 		}
-	}
-	if in.IncludeClusterAuthorizedOperations {
-		out.ClusterAuthorizedOperations = r.clusterOperations()
 	}
 	return answer(out)
 }

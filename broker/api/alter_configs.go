@@ -70,6 +70,7 @@ func decideAlterations(ctx context.Context, d *Deps, r *Request, changes []alter
 		case c.Resource.Type == resourceBrokerLogger && c.loggers:
 			errs[i] = alterLoggers(d, c.ConfigChange, validateOnly)
 		default:
+			c.AnyNode = d.ForControllers(r.Listener)
 			c.Permit = func(before, after map[string]string) error { return rights.check(c.Resource, before, after) }
 			forController, at = append(forController, c.ConfigChange), append(at, i)
 		}

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,10 +39,14 @@ type Deps struct {
 	InterBrokerListener string
 	// ControllerListener is the name of the listener that serves ControllerTable, or "" if there is none.
 	ControllerListener string
-	Config             config.Values // static broker configuration
-	Policy             *acl.Policy   // nil: there is no authorizer
-	Audit              *Audit
-	Controller         *controller.Controller
+	// FurtherControllerListeners serve it too, but this node does not connect to them.
+	FurtherControllerListeners []string
+	// CheckNode returns why a client of a controller listener is no node, or nil. If CheckNode is nil, only nodes can connect.
+	CheckNode  func(listener string, who Identity, host string) error
+	Config     config.Values // static broker configuration
+	Policy     *acl.Policy   // nil: there is no authorizer
+	Audit      *Audit
+	Controller *controller.Controller
 	// Recent returns an image with all changes of the metadata that were committed before the call. It waits until the
 	// controller has these changes. It is nil on a single node. See awaitRecent.
 	Recent func(context.Context) (*metadata.Image, error)
@@ -250,9 +255,9 @@ func Table() []API {
 }
 
 // ControllerTable returns the APIs of the controller listener, sorted by key. A broker passes the requests of its clients on to a
-// controller, after it has checked them. So ClusterAction is enough for each.
+// controller, after it has checked them. So ClusterAction is enough for each that this function names.
 func ControllerTable() []API {
-	return []API{
+	table := append(adminAPIs(),
 		serve(17, 0, 1, anyone, saslHandshake),
 		serve(18, 0, 5, anyone, apiVersions),
 		serve(36, 0, 2, anyone, saslAuthenticate),
@@ -262,7 +267,9 @@ func ControllerTable() []API {
 		serve(80, 0, 1, onCluster(acl.Alter, acl.ClusterAction), addRaftVoter),
 		serve(81, 0, 0, onCluster(acl.Alter, acl.ClusterAction), removeRaftVoter),
 		serve(94, 0, 0, onCluster(acl.Alter, acl.ClusterAction), unregisterController),
-	}
+	)
+	slices.SortFunc(table, func(a, b API) int { return int(a.Key - b.Key) })
+	return table
 }
 
 // Index looks an API up by its key. The zero value is empty.

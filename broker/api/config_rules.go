@@ -23,6 +23,9 @@ func ConfigRules(values config.Values, nodeID int32, image func() *metadata.Imag
 		effective := EffectiveConfig(values, nodeID, image())
 		switch r.Type {
 		case metadata.ResourceBroker:
+			if id, err := strconv.ParseInt(r.Name, 10, 32); err == nil && int32(id) != nodeID {
+				return cmp.Or(EffectiveConfig(values, int32(id), image()).ValidateForOtherNode(configs), checkTierDefaults(values, int32(id), image(), true, configs))
+			}
 			return cmp.Or(effective.ValidateBrokerDynamic(r.Name != "", configs), checkTierDefaults(values, nodeID, image(), r.Name != "", configs))
 		case metadata.ResourceGroup:
 			return effective.ValidateGroup(configs)

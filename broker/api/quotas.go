@@ -106,7 +106,10 @@ func (a *Account) handle(ctx context.Context, api *API, d *Deps, r *Request) Rep
 // A client that takes such an id gains nothing unless it has the rights of a node.
 func isExempt(d *Deps, r *Request) bool {
 	key := kmsg.Key(r.Key)
-	if r.Node || r.Sender != nil || r.SASL != nil && (key == kmsg.SASLHandshake || key == kmsg.SASLAuthenticate) {
+	if r.Sender != nil && (key == kmsg.BrokerHeartbeat || d.checkNode(r) == nil) {
+		return true
+	}
+	if r.Node || r.SASL != nil && (key == kmsg.SASLHandshake || key == kmsg.SASLAuthenticate) {
 		return true
 	}
 	number, ok := strings.CutPrefix(r.ClientID, "broker-")

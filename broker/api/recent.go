@@ -29,7 +29,24 @@ func (d *Deps) awaitRecent(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return d.Partitions.Await(ctx, image.Revision())
+	return d.await(ctx, image.Revision())
+}
+
+// served returns the image that the partitions serve, or the controller's for a handler without a broker.
+func (d *Deps) served() *metadata.Image {
+	if d.Partitions == nil {
+		return d.Controller.Image()
+	}
+	return d.Partitions.Image()
+}
+
+// await waits until `served` has at least this revision.
+func (d *Deps) await(ctx context.Context, revision int64) error {
+	if d.Partitions == nil {
+		_, err := d.Controller.WaitRevision(ctx, revision)
+		return err
+	}
+	return d.Partitions.Await(ctx, revision)
 }
 
 // confirmCoordinator waits for recent metadata, and returns a function that checks a group. This function returns nil if this broker

@@ -37,7 +37,7 @@ func (d *Deps) newProxy(r *Request, v protocol.Visitor) (*Proxy, error) {
 		return nil, fmt.Errorf("the visitor is malformed: %w", kerr.InvalidRequest)
 	}
 	// Otherwise a client could choose a listener that serves more than its own.
-	if r.Listener != d.InterBrokerListener || v.Listener == d.ControllerListener || r.proxy != nil {
+	if r.Listener != d.InterBrokerListener || v.Listener == d.ControllerListener || d.ForControllers(v.Listener) || r.proxy != nil {
 		return nil, fmt.Errorf("only the listener between brokers speaks for visitors, and only for those of a broker: %w", kerr.ClusterAuthorizationFailed)
 	}
 	access := d.AccessOf(r.Identity, r.ClientHost)

@@ -102,6 +102,9 @@ func (m *Member) StartController(ctx context.Context, clusterID string) (*contro
 func (m *Member) Connect(deps *api.Deps, brokers *peer.Brokers) {
 	if m.role != nil {
 		deps.ControllerListener = m.role.listener.Name
+		deps.CheckNode = func(_ string, who api.Identity, host string) error {
+			return checkNode(m.opts.Values, m.listeners.Controller[0], m.controller.Image(), who, host)
+		}
 		deps.Voters = voterChanges{m.controller, m.role.voter}
 	} else {
 		deps.AskController = m.askController

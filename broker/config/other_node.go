@@ -1,0 +1,35 @@
+package config
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// ValidateForOtherNode is ValidateBrokerDynamic at a controller, for the settings of another node. v has the dynamic settings of that node, but
+// the properties of the controller.
+func (v Values) ValidateForOtherNode(proposed map[string]string) error {
+	before, after := maps.Clone(v.broker), maps.Clone(proposed)
+	for _, key := range slices.Concat(slices.Sorted(maps.Keys(v.broker)), slices.Sorted(maps.Keys(proposed))) {
+		if !needsOwnProperties(key) {
+			continue
+		}
+		old, had := v.broker[key]
+		if value, has := proposed[key]; had != has || value != old {
+			return errorf("%.255s can only be changed at the broker itself, because it must fit the broker's properties: use --bootstrap-server", key)
+		}
+		delete(before, key)
+		delete(after, key)
+	}
+	return v.With(before, v.cluster).ValidateBrokerDynamic(true, after)
+}
+
+// needsOwnProperties reports whether a key is about the directories, listeners or logins of one node. A node keeps its stores of TLS if it
+// cannot use the new ones, so these need no check beforehand.
+func needsOwnProperties(key string) bool {
+	if _, ok := dynamicOnlyDefs().Lookup(key); ok {
+		return false
+	}
+	d, known := dynamicDef(key)
+	return known && d.Update == PerBroker && !strings.HasPrefix(d.Name, "ssl.")
+}
