@@ -30,6 +30,7 @@ func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
 	}
 	deps.Operations[rpc.ReportHealth] = n.self.Serve
 	n.keepStrays(deps)
+	deps.CollectClientMetrics()
 	deps.KeepEvidence()
 	serveHistories(deps)
 }

@@ -65,7 +65,7 @@ var allowed = map[string][]string{
 	"internal/lib/histogram":      {},
 	"internal/lib/units":          {},
 	"internal/version":            {},
-	"broker/api":                  {"internal/lineage", "internal/replication", "internal/tier/uploader", "internal/fault/injector", "internal/fault", "internal/doctor/evidence", "internal/doctor", "broker/config", "broker/internal/pace", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/kafka/listoffsets", "internal/kafka/rpc", "internal/status/degraded", "internal/version", "internal/kafka/wire", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
+	"broker/api":                  {"internal/clientmetrics", "internal/clientmetrics/collector", "internal/lineage", "internal/replication", "internal/tier/uploader", "internal/fault/injector", "internal/fault", "internal/doctor/evidence", "internal/doctor", "broker/config", "broker/internal/pace", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/kafka/listoffsets", "internal/kafka/rpc", "internal/status/degraded", "internal/version", "internal/kafka/wire", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
 	"broker/replica":              {"internal/lineage", "internal/replication", "internal/tier", "internal/doctor/writetimes", "broker/replica/follow", "broker/replica/isr", "controller/metadata", "logstore", "protocol/batch"},
 	"broker/offsetlog":            {"broker/replica", "controller/group", "controller/metadata", "logstore", "protocol/batch"},                        // offsetlog stores the committed offsets of groups in partitions
 	"broker/markers":              {"broker/peer", "broker/replica", "controller/group", "controller/metadata", "controller/store", "controller/txn"}, // markers writes the end of a transaction to partitions and groups
@@ -262,6 +262,10 @@ var allowed = map[string][]string{
 	"broker/internal/logrepair": {"broker/internal/readable", "broker/peer", "broker/replica", "controller", "controller/metadata", "internal/kafka/rpc", "internal/status", "logstore"},
 	"broker/internal/readable":  {"logstore", "protocol/batch"},
 
+	// clientmetrics has the form of what clients have measured. collector takes it from them.
+	"internal/clientmetrics":           {"admin", "internal/kafka/rpc"},
+	"internal/clientmetrics/collector": {"broker/config", "controller/metadata", "internal/clientmetrics", "internal/kafka/rpc", "protocol/batch", "security/acl"},
+
 	// doctor judges applications. examine asks the brokers for their evidence.
 	"internal/doctor":            {"admin", "internal/grouphistory", "internal/lib/spelling", "internal/status"},
 	"internal/doctor/examine":    {"admin", "internal/doctor", "internal/kafka/rpc"},
@@ -314,6 +318,8 @@ var allowedInTests = map[string][]string{
 	"internal/tier/uploader": {"controller/store", "logstore/vfs"},
 
 	"internal/doctor/evidence": {"internal/doctor/writetimes"},
+
+	"internal/clientmetrics/collector": {"controller/store"},
 
 	"broker/internal/strays": {"logstore/vfs"},
 

@@ -46,7 +46,7 @@ func apiVersions(_ context.Context, d *Deps, r *Request) Reply {
 	if d.ForControllers(r.Listener) {
 		table = ControllerTable()
 	}
-	out.ApiKeys = advertised(table)
+	out.ApiKeys = d.withoutIdleTelemetry(advertised(table))
 	image := d.Controller.Image()
 	out.SupportedFeatures = supportedFeatures(d.Controller.SupportedFeatures(), r.Version)
 	out.FinalizedFeaturesEpoch = image.FeaturesEpoch()

@@ -33,7 +33,7 @@ func TestApiVersions(t *testing.T) {
 				}
 				served[k.ApiKey] = true
 			}
-			equal(t, "number of API keys", len(served), len(Table()))
+			equal(t, "number of API keys", len(served), len(Table())-2) // see TestTelemetryIsListedOnDemand
 			supported, finalized, epoch := "[]", "[]", int64(-1)
 			if v >= 3 {
 				supported, finalized = "[eligible.leader.replicas.version 1-1 kraft.version 1-1 metadata.version 30-33]", "[eligible.leader.replicas.version 1-1 group.version 1-1 kraft.version 1-1 metadata.version 33-33 share.version 2-2 streams.version 1-1 transaction.version 2-2]"

@@ -205,7 +205,7 @@ func TestAlterConfigsWithoutEffect(t *testing.T) {
 		{"4: num.replica.fetchers = 2", nil},
 		{"4: background.threads = 11", []string{none + `key=background.threads resource=broker name=""`}},
 		{"32:g streams.num.warmup.replicas = 3", []string{none + "key=streams.num.warmup.replicas resource=group name=g"}},
-		{"16:m interval.ms = 1000", []string{none + "key=interval.ms resource=client-metrics name=m"}},
+		{"16:m interval.ms = 1000", nil},
 	} {
 		f.alterIncrementally(1, true, c.change)
 		equal(t, c.change+", only validated", f.log.take("has no effect"), nil)

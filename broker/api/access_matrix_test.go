@@ -130,7 +130,7 @@ func TestMatrixOfOperations(t *testing.T) {
 		rpc.ResyncMirror: {acl.Alter}, rpc.PromoteMirror: {acl.Alter}, rpc.DeleteMirror: {acl.Alter},
 		rpc.ListMirrors: describers, rpc.DescribeMirror: describers, rpc.MirrorProgress: nodes, rpc.MirrorOffsets: nodes, rpc.ProbeMirror: nodes,
 		rpc.MirrorFence: {acl.Alter}, rpc.MirrorACLs: {acl.Alter}, rpc.MirrorNames: nodes, rpc.ImportSchemas: nodes,
-		rpc.DescribeTier: describers, rpc.FindMirror: describers, rpc.ReadStray: describers,
+		rpc.DescribeTier: describers, rpc.FindMirror: describers, rpc.ReadStray: describers, rpc.ReportClientMetrics: describers,
 		rpc.ListStrays: describers, rpc.ReportEvidence: describers, rpc.ReportHealth: describers, rpc.DeleteStrays: {acl.Alter},
 	}
 	withBothPolicies(t, func(t *testing.T, open bool) {
@@ -160,7 +160,7 @@ func TestMatrixOfOperations(t *testing.T) {
 			f.sender.Principal = "User:" + right.String()
 			f.allow(right, acl.Cluster())
 			check(func(op rpc.Op) bool {
-				return slices.Contains(suffice[op], right) || open && (op == rpc.ReportEvidence || op == rpc.FindMirror || op == rpc.ReadStray) // for these, an open topic is enough
+				return slices.Contains(suffice[op], right) || open && (op == rpc.ReportEvidence || op == rpc.ReportClientMetrics || op == rpc.FindMirror || op == rpc.ReadStray) // for these, an open topic is enough
 			})
 		}
 	})

@@ -50,7 +50,7 @@ func TestNoRights(t *testing.T) {
 	f.Policy, f.sender = new(acl.Policy), Identity{Principal: "User:nobody"}
 	before, _ := f.majority.Sync(t.Context())
 
-	open := []kmsg.Key{kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate, kmsg.DescribeCluster}
+	open := []kmsg.Key{kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate, kmsg.DescribeCluster, kmsg.GetTelemetrySubscriptions, kmsg.PushTelemetry}
 	own := []kmsg.Key{kmsg.CreateDelegationToken, kmsg.RenewDelegationToken, kmsg.ExpireDelegationToken, kmsg.DescribeDelegationToken} // a user's own tokens need no ACL
 	lists := []kmsg.Key{kmsg.ListGroups, kmsg.ListTransactions}                                                                        // they leave out what the user may not see
 	refusals := []*kerr.Error{

@@ -19,6 +19,7 @@ import (
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
+	"blumfeld/internal/clientmetrics/collector"
 	"blumfeld/internal/doctor/evidence"
 	"blumfeld/internal/fault/injector"
 	"blumfeld/internal/kafka/rpc"
@@ -74,6 +75,8 @@ type Deps struct {
 	Shares       *leader.Leader // the share partitions that this broker leads
 	Schemas      Schemas        // nil on a node that is only a controller
 	Faults       *injector.Set  // nil unless the start has allowed faults
+	// ClientMetrics has what clients push. It is nil on a node that is only a controller.
+	ClientMetrics *collector.Collector
 	// Operations has the handlers that this node has for the table in operations.go.
 	Operations map[rpc.Op]rpc.Handler
 	// AskTxnCoordinator sends a request to the transaction coordinator on another broker. It is nil on a single node.
@@ -105,6 +108,7 @@ type Request struct {
 	Access            // the table of APIs sets it
 	Listener   string // name of the listener on which the request arrived
 	ClientHost string // address of the client, without port
+	ClientPort uint16 // only for the APIs of client metrics
 	LocalHost  string // host with which the client reaches this broker, without port
 	Connection uint64 // the number of the connection; 0: unknown
 	Received   time.Time
@@ -231,6 +235,8 @@ func Table() []API {
 		serve(66, 0, 2, perItem, listTransactions),
 		serve(68, 0, 1, onGroup(acl.Read), consumerGroupHeartbeat),
 		serve(69, 0, 1, perItem, consumerGroupDescribe),
+		serve(71, 0, 0, anyone, getTelemetrySubscriptions),
+		serve(72, 0, 0, anyone, pushTelemetry),
 		serve(74, 0, 1, onCluster(acl.DescribeConfigs), listConfigResources),
 		serve(75, 0, 0, perItem, describeTopicPartitions),
 		serve(76, 1, 1, onGroup(acl.Read), shareGroupHeartbeat),

@@ -53,6 +53,8 @@ func operations() map[rpc.Op]operation {
 		rpc.MirrorOffsets:  {0, 0, fromFollower},
 		rpc.MirrorProgress: {0, 0, fromFollower},
 		rpc.ProbeMirror:    {0, 0, probesSource},
+
+		rpc.ReportClientMetrics: {0, 0, describesSomething},
 	}
 }
 

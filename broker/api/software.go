@@ -8,7 +8,7 @@ import (
 
 // Software has what the handlers must know about the client library of a connection.
 type Software struct {
-	name              string
+	name, version     string
 	minInitialDelayMs int32
 	broker            bool // the client says that it is a broker, which only its rights can prove
 }
@@ -24,6 +24,7 @@ func (s *Software) Learn(request kmsg.Request) {
 		return
 	}
 	s.name = strings.Clone(in.ClientSoftwareName[:min(len(in.ClientSoftwareName), 64)])
+	s.version = strings.Clone(in.ClientSoftwareVersion[:min(len(in.ClientSoftwareVersion), 64)])
 	s.broker = s.name == "blumfeld" && in.ClientSoftwareVersion == "unknown"
 	if s.name == "kafka-python" && strings.HasPrefix(in.ClientSoftwareVersion, "3.") {
 		s.minInitialDelayMs = 250

@@ -38,8 +38,8 @@ func groupKey[T Value](name, def string, valid Rule, importance Importance, doc 
 	return GroupKey[T]{overridable{groupKeys.add(name, typeOf[T](), def, valid, importance, ReadOnly, doc, traits)}}
 }
 
-func clientMetricsKey[T Value](name, def string, valid Rule, importance Importance, doc string, traits ...trait) declared {
-	return clientMetricsKeys.add(name, typeOf[T](), def, valid, importance, ReadOnly, doc, traits)
+func clientMetricsKey[T Value](name, def string, valid Rule, importance Importance, doc string, traits ...trait) SubscriptionKey[T] {
+	return SubscriptionKey[T]{clientMetricsKeys.add(name, typeOf[T](), def, valid, importance, ReadOnly, doc, traits)}
 }
 
 func (ds *declarations) add(name string, typ Type, def string, valid Rule, importance Importance, update Update, doc string, traits []trait) declared {

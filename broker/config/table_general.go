@@ -53,7 +53,7 @@ var (
 		"A Java class that accepts or rejects new topics.", noEffect)
 	ConfigProviders = brokerKey[[]string]("config.providers", "", list(), Low, ClusterWide,
 		"The names of the providers that replace placeholders such as ${env:NAME} at the start. Placeholders in dynamic settings stay as they are.")
-	_ = brokerKey[[]string]("metric.reporters", "org.apache.kafka.common.metrics.JmxReporter", list(), Low, ClusterWide,
+	metricReporters = brokerKey[[]string]("metric.reporters", "org.apache.kafka.common.metrics.JmxReporter", list(), Low, ClusterWide,
 		"Java classes that report metrics.", noEffect)
 	_ = brokerKey[int]("metrics.num.samples", "2", atLeast(1), Low, ReadOnly,
 		"The number of samples from which a rate or an average is computed.", noEffect)
@@ -65,8 +65,8 @@ var (
 		"Java classes that report the server's Yammer metrics.", noEffect)
 	_ = brokerKey[int]("kafka.metrics.polling.interval.secs", "10", atLeast(1), Low, ReadOnly,
 		"How often a reporter reads the server's Yammer metrics, in seconds.", noEffect)
-	_ = brokerKey[int]("telemetry.max.bytes", "1048576", atLeast(1), Low, ReadOnly,
-		"The largest batch of metrics that the broker accepts from a client (KIP-714), in bytes.", noEffect)
+	TelemetryMaxBytes = brokerKey[int]("telemetry.max.bytes", "1048576", atLeast(1), Low, ReadOnly,
+		"The largest batch of metrics that the broker accepts from a client (KIP-714), in bytes, before and after decompression.")
 	_ = brokerKey[int]("producer.purgatory.purge.interval.requests", "1000", Rule{}, Medium, ReadOnly,
 		"The purgatory is the list of waiting requests. The broker removes finished produce requests from this list when their number reaches this value.", noEffect)
 	_ = brokerKey[int]("fetch.purgatory.purge.interval.requests", "1000", Rule{}, Medium, ReadOnly,

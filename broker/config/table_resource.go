@@ -65,10 +65,10 @@ var (
 
 // The keys of client metrics subscriptions (KIP-714).
 var (
-	_ = clientMetricsKey[int]("interval.ms", "300000", Rule{}, Medium,
-		"The time between two batches of metrics from a client, in milliseconds.", noEffect)
-	_ = clientMetricsKey[[]string]("match", "", list(), Medium,
-		"The clients of the subscription: each entry is a client property and a regular expression, such as client_id=a.*. An empty list means all clients.", noEffect)
-	_ = clientMetricsKey[[]string]("metrics", "", list(), Medium,
-		"The prefixes of the metrics that clients send. An empty list means no metrics, * means all metrics.", noEffect)
+	ClientMetricsIntervalMs = clientMetricsKey[int]("interval.ms", "300000", Rule{}, Medium,
+		"The time between two batches of metrics from a client, in milliseconds.")
+	ClientMetricsMatch = clientMetricsKey[[]string]("match", "", list(), Medium,
+		"The clients of the subscription: each entry is a client property and a regular expression, such as client_id=a.*. An empty list means all clients.")
+	ClientMetrics = clientMetricsKey[[]string]("metrics", "", list(), Medium,
+		"The prefixes of the metrics that clients send. An empty list means no metrics, * means all metrics.")
 )

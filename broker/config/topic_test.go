@@ -219,7 +219,7 @@ func TestWithoutEffect(t *testing.T) {
 		{BrokerDefs(), "rsm.config.x", "9", idle},
 		{BrokerDefs(), "listener.name.internal.max.connections", "9", idle},
 		{GroupDefs(), "errors.deadletterqueue.copy.record.enable", "true", ""},
-		{ClientMetricsDefs(), "metrics", "*", idle},
+		{ClientMetricsDefs(), "metrics", "*", ""},
 	} {
 		if got := tc.defs.WithoutEffect(tc.key, tc.value); got != tc.want {
 			t.Errorf("WithoutEffect(%q, %q) = %q, want %q", tc.key, tc.value, got, tc.want)

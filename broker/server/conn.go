@@ -385,6 +385,7 @@ func (c *conn) handle(ctx, waits context.Context, frame []byte) (err error) {
 		return err
 	}
 	c.addEvidence(r)
+	c.addPort(r)
 	traced := c.s.opts.Tap.Request(c.id, r, frame)
 	reply := c.work(r, func() api.Reply { return c.account.Handle(ctx, index.Lookup(r.Key), c.s.opts.Deps, r) })
 	if err := c.deliver(waits, pendingResponse{r, reply, traced, free}); err != nil {

@@ -24,6 +24,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // secondChances is how many failed rows of a whole run get a second run, on new brokers. Apache Kafka runs in real time, and a pause of its
@@ -119,6 +121,9 @@ func commonVersions(kafka, ours broker) (map[int16][2]int16, func(int16) (low, h
 	served, err := served(ours.addr)
 	if err != nil {
 		return nil, nil, fmt.Errorf("asking the compared broker for its versions: %w", err)
+	}
+	for _, key := range []kmsg.Key{kmsg.GetTelemetrySubscriptions, kmsg.PushTelemetry} { // both serve them, also while they do not list them
+		theirs[key.Int16()], served[key.Int16()] = [2]int16{}, [2]int16{}
 	}
 	return served, func(key int16) (low, high int16, ok bool) {
 		a, okA := theirs[key]

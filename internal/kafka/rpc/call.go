@@ -31,6 +31,8 @@ const (
 	ReportHealth   Op = "health.report"   // what a broker knows about itself
 	ReportEvidence Op = "evidence.report" // what a broker has seen of its clients
 	CheckLog       Op = "log.check"       // whether a replica can read a part of its log
+
+	ReportClientMetrics Op = "clients.metrics" // what clients have pushed to a broker
 )
 
 // maxCall bounds what a server decodes and copies.

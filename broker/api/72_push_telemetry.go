@@ -1,0 +1,20 @@
+package api
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// PushTelemetry has key 72 and version 0. It implements KIP-714. As in Kafka, it needs no right.
+
+func pushTelemetry(_ context.Context, d *Deps, r *Request) Reply {
+	in := r.Body.(*kmsg.PushTelemetryRequest)
+	out := in.ResponseKind().(*kmsg.PushTelemetryResponse)
+	out.ErrorCode = kerr.UnsupportedVersion.Code
+	if d.ClientMetrics != nil {
+		out.ErrorCode = code(d.ClientMetrics.Push(in, r.metricsSender(), r.Received))
+	}
+	return answer(out)
+}

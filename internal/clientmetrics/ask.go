@@ -1,0 +1,59 @@
+package clientmetrics
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/admin"
+	"blumfeld/internal/kafka/rpc"
+)
+
+// ErrNotCollected is the error of a broker without this feature.
+var ErrNotCollected = errors.New("it is Apache Kafka or an older Blumfeld, which shows no metrics of clients")
+
+// Ask joins the reports of all brokers, because each client pushes to one of its choice. `missing` has an error for each broker that has
+// not answered.
+func Ask(ctx context.Context, a *admin.Client, brokers []admin.Broker, q Question) (all Report, missing []error) {
+	reports, errs := make([]Report, len(brokers)), make([]error, len(brokers))
+	var asking sync.WaitGroup
+	for i, b := range brokers {
+		asking.Go(func() { reports[i], errs[i] = AskBroker(ctx, a, b.ID, q) })
+	}
+	asking.Wait()
+	for i, r := range reports {
+		if errs[i] != nil {
+			missing = append(missing, errs[i])
+			continue
+		}
+		all.Subscribed, all.OnlyOwn, all.Clients = all.Subscribed || r.Subscribed, all.OnlyOwn || r.OnlyOwn, append(all.Clients, r.Clients...)
+	}
+	all.Clients = Newest(all.Clients)
+	return all, missing
+}
+
+// AskBroker asks one broker that `a` knows.
+func AskBroker(ctx context.Context, a *admin.Client, broker int32, q Question) (r Report, err error) {
+	send := func(in kmsg.Request) (kmsg.Response, error) { return admin.Ask[kmsg.Response](ctx, a, broker, in) }
+	if _, err = rpc.New(rpc.ReportClientMetrics, 0, q, nil).Do(send, &r); err == nil {
+		return r, nil
+	}
+	if errors.Is(err, rpc.ErrNoCalls) || errors.Is(err, kerr.UnsupportedVersion) {
+		err = ErrNotCollected
+	}
+	return r, fmt.Errorf("broker %d: %w", broker, err)
+}
+
+// Newest sorts clients by their ids. Of one that has changed its broker, it keeps the last push.
+func Newest(clients []Client) []Client {
+	slices.SortFunc(clients, func(a, b Client) int {
+		return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Instance, b.Instance), cmp.Compare(a.User, b.User), cmp.Compare(a.AgeMs, b.AgeMs))
+	})
+	return slices.CompactFunc(clients, func(a, b Client) bool { return a.Instance == b.Instance && a.User == b.User })
+}

@@ -1,0 +1,54 @@
+package collector
+
+import (
+	"slices"
+	"time"
+
+	"blumfeld/internal/clientmetrics"
+	"blumfeld/internal/kafka/rpc"
+	"blumfeld/security/acl"
+)
+
+// Clients returns all clients that have pushed. Do not modify their points.
+func (c *Collector) Clients(now time.Time) []clientmetrics.Client {
+	return c.clients(now, func(*instance) bool { return true })
+}
+
+func (c *Collector) clients(now time.Time, wanted func(*instance) bool) (all []clientmetrics.Client) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.sweep(now)
+	for _, n := range c.instances {
+		if !n.kept.IsZero() && wanted(n) {
+			client := n.client
+			client.AgeMs = max(now.Sub(n.kept).Milliseconds(), 0)
+			all = append(all, client)
+		}
+	}
+	return all
+}
+
+// Report returns what a user may see: its own clients, and with Describe on the cluster those of others, without the topics and groups
+// that it may not describe.
+func (c *Collector) Report(q clientmetrics.Question, user string, rights rpc.Rights, now time.Time) clientmetrics.Report {
+	r := clientmetrics.Report{Subscribed: c.Subscribed(now), OnlyOwn: !rights.May(acl.Describe, acl.Cluster())}
+	standard := standardNames()
+	for _, own := range []bool{true, false} {
+		sees := func(what acl.Resource) bool { return own || what.Name == "" || rights.May(acl.Describe, what) }
+		for _, client := range c.clients(now, func(n *instance) bool {
+			return (n.key.user == user) == own && (own || !r.OnlyOwn) && (q.Client == "" || q.Client == n.client.ID || q.Client == n.client.Instance)
+		}) {
+			if !sees(acl.Group(client.Group)) {
+				client.Group, client.Member = "", ""
+			}
+			if q.Group != "" && q.Group != client.Group {
+				continue
+			}
+			client.Points = slices.DeleteFunc(append([]clientmetrics.Point{}, client.Points...), func(p clientmetrics.Point) bool {
+				return !q.AllPoints && (!standard[p.Name] || p.Topic != "") || !sees(acl.Topic(p.Topic))
+			})
+			r.Clients = append(r.Clients, client)
+		}
+	}
+	return r
+}
