@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -32,14 +33,10 @@ func mounted() string {
 func (o *options) readEnvironment(env environment) error {
 	for _, name := range []string{clusterIDVariable, bitnamiClusterIDVariable, olderBitnamiClusterIDVariable} {
 		id, err := container.Local(env).Lookup(name)
-		switch {
-		case err != nil:
+		if err := cmp.Or(err, checkClusterID(name, id)); err != nil {
 			return err
-		case len(id) > maxClusterID || strings.ContainsFunc(id, func(r rune) bool { return r <= ' ' || r > '~' }):
-			return fmt.Errorf("%s=%q is not a cluster id", name, id)
-		case o.clusterID == "":
-			o.clusterID = id
 		}
+		o.clusterID = cmp.Or(o.clusterID, id)
 	}
 	properties, warnings := container.Properties(env, propertyPrefix)
 	maps.Copy(o.properties, properties)
@@ -49,6 +46,13 @@ func (o *options) readEnvironment(env environment) error {
 
 // maxClusterID is the maximum length of a cluster id. Kafka's own ids have 22 letters and digits.
 const maxClusterID = 100
+
+func checkClusterID(source, id string) error {
+	if len(id) > maxClusterID || strings.ContainsFunc(id, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return fmt.Errorf("%s=%q is not a cluster id", source, id)
+	}
+	return nil
+}
 
 // readOtherImages adds what only the images of Bitnami and wurstmeister know. `hasFile` says that o has the properties of a file.
 func (o *options) readOtherImages(env environment, hasFile, serves bool) (err error) {

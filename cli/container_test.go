@@ -30,6 +30,12 @@ func TestContainerFlags(t *testing.T) {
 	if _, err = parse([]string{"--container"}, environment{"CLUSTER_ID=a\nnode.id=2"}); err == nil {
 		t.Error("a cluster id with two lines causes no error")
 	}
+	if o, err = parse([]string{"--container", "--cluster-id", "mine"}, variables); err != nil || o.clusterID != "mine" {
+		t.Errorf("with --cluster-id, the id is %q; error: %v", o.clusterID, err)
+	}
+	if _, err = parse([]string{"--cluster-id", "a b"}, nil); err == nil {
+		t.Error("a cluster id with a blank causes no error")
+	}
 }
 
 // warning returns the text of the warning about a key, or "".

@@ -58,6 +58,7 @@ type flags struct {
 	sample     mirrorcmd.Sample
 	file       string
 	container  bool
+	clusterID  string
 	tier       string
 	console    string
 	trace      string
@@ -87,6 +88,7 @@ func newFlags(getenv func(string) string) *flags {
 	f.BoolVar(&f.secure, "secure", false, "TLS, passwords and ACLs for a single node or with --join: create a certificate and the user admin, and write the configuration "+
 		"for clients to the folder client of the data directory")
 	f.StringVar(&f.tier, "tier", "", "tiered storage: topics with remote.storage.enable keep their old records in s3://BUCKET/PREFIX or file:///FOLDER")
+	f.StringVar(&f.clusterID, "cluster-id", "", "the id of a new cluster, as in kafka-storage format; the default is a random id")
 	f.sample.AddFlags(f.FlagSet)
 	f.addJoinFlags()
 	f.addFaultFlags()
@@ -103,7 +105,10 @@ func newFlags(getenv func(string) string) *flags {
 
 // options returns what the parsed flags mean. `serves` is false for a subcommand.
 func (f *flags) options(serves bool, env environment) (o options, err error) {
-	o = options{trace: f.trace, debug: f.debug, container: f.container, temporary: serves && f.temporary, secure: f.secure}
+	o = options{trace: f.trace, debug: f.debug, container: f.container, temporary: serves && f.temporary, secure: f.secure, clusterID: f.clusterID}
+	if err := checkClusterID("--cluster-id", f.clusterID); err != nil {
+		return options{}, err
+	}
 	if value := env.get(secureVariable); f.container && value != "" && !f.Changed("secure") {
 		if o.secure, err = strconv.ParseBool(value); err != nil {
 			return options{}, fmt.Errorf("%s=%.40q: write true or false", secureVariable, value)
