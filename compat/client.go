@@ -17,7 +17,7 @@ import (
 )
 
 // runLimit is the longest time for the cases of one client. An installation yields to other work, so it gets more.
-const runLimit, installLimit = 15 * time.Minute, 30 * time.Minute
+const runLimit, longRunLimit, installLimit = 15 * time.Minute, 6 * time.Hour, 30 * time.Minute
 
 // client is a folder with cases, and their results.
 type client struct {
@@ -75,7 +75,11 @@ func (c *client) run(ctx context.Context, addr string, out io.Writer) {
 }
 
 func (c *client) runCases(ctx context.Context, addr string, out io.Writer) error {
-	limited, cancel := context.WithTimeout(ctx, runLimit)
+	limit := runLimit
+	if c.has("long") {
+		limit = longRunLimit
+	}
+	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	// A compiler or a script that gives up says why only on stderr. A file, because the run can leave processes that hold a pipe.
 	stderr, err := os.CreateTemp("", "blumfeld-compat-stderr-")
@@ -97,7 +101,7 @@ func (c *client) runCases(ctx context.Context, addr string, out io.Writer) error
 	err = errors.Join(readErr, cmd.Wait())
 	complaints, _ := os.ReadFile(stderr.Name()) // they only add to the verdict
 	if limited.Err() != nil && ctx.Err() == nil {
-		err = fmt.Errorf("did not end within %v", runLimit)
+		err = fmt.Errorf("did not end within %v", limit)
 	} else if _, scanErr := fmt.Sscanf(last, "%d passed, %d failed", &c.sum.passed, &c.sum.failed); scanErr != nil {
 		c.sum = tally{}
 		err = errors.Join(fmt.Errorf("the last line is %q, want `N passed, N failed`", last), err)

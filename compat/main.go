@@ -14,7 +14,7 @@
 // A client is a folder compat/<client> with an executable file `run`. This file takes a bootstrap address, prints
 // PASS and FAIL lines, and ends with the line `N passed, N failed`. A client that needs packages also has a file
 // `install`. A client that no other client may disturb has a file `alone` with the reason. A run fails if it takes longer than
-// runLimit.
+// runLimit. A client that needs more has a file `long` with the reason, and runs only if the command names it.
 //
 // Without COMPAT_ADDR, a run also fails if `blumfeld doctor` finds a problem during it or after it. The client's file `misbehaves` lists
 // the problems that its cases cause on purpose.
@@ -190,7 +190,7 @@ func schedule(ctx context.Context, clients []*client, lanes int, test func(*clie
 	all.Wait()
 }
 
-// find returns the wanted clients in dir, or all clients if `wanted` is empty.
+// find returns the wanted clients in dir, or all but the long ones if `wanted` is empty.
 func find(dir string, wanted []string) ([]string, error) {
 	runs, err := filepath.Glob(filepath.Join(dir, "*", "run"))
 	if err != nil {
@@ -211,5 +211,5 @@ func find(dir string, wanted []string) ([]string, error) {
 	if len(wanted) > 0 {
 		return wanted, nil
 	}
-	return clients, nil
+	return slices.DeleteFunc(clients, func(name string) bool { return (&client{dir: filepath.Join(dir, name)}).has("long") }), nil
 }

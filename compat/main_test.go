@@ -103,7 +103,7 @@ go: FAIL TestSarama/keys: lost
 
 func TestFind(t *testing.T) {
 	dir := t.TempDir()
-	for _, client := range []string{"b", "a", "launcher"} {
+	for _, client := range []string{"b", "a", "launcher", "slow"} {
 		if err := os.Mkdir(filepath.Join(dir, client), 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -112,6 +112,9 @@ func TestFind(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+	}
+	if err := os.WriteFile(filepath.Join(dir, "slow", "long"), nil, 0o600); err != nil {
+		t.Fatal(err)
 	}
 	if got, err := find(dir, nil); err != nil || strings.Join(got, " ") != "a b" {
 		t.Errorf("find returns the clients %v and the error %v, want a and b", got, err)

@@ -206,6 +206,7 @@ var allowed = map[string][]string{
 	// Tools and tests that run Blumfeld as a process do not import the packages of the
 	// broker. The only exception is protocol/batch.
 	"compat":                {"compat/diagnosis", "integration/process"},
+	"compat/apache":         {"compat/report", "integration/process"},
 	"compat/avro":           {"compat/report", "schema"},                                               // it compares our Avro schemas with those of Java, without a broker
 	"compat/broker":         {"compat/kafka", "integration/process"},                                   // some test cases kill their broker; this package starts a Blumfeld or an Apache Kafka for them
 	"compat/connect":        {"compat/broker", "compat/kafka", "compat/report", "integration/process"}, // some cases kill a broker; MirrorMaker copies from and to an Apache Kafka

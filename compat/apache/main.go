@@ -1,0 +1,103 @@
+// Command apache runs the tests with which Apache Kafka tests itself, against Blumfeld. The script `run` lists its variables.
+//
+// The tests are Kafka's published jars. They create objects of Kafka's servers inside their JVM. The classes in `src` make these objects
+// start our program instead, and answer through the protocol what the tests read from them.
+//
+// This command owns the JVMs, and the comparison of the results with the file `reasons`. It must not know single tests.
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"blumfeld/compat/report"
+	"blumfeld/integration/process"
+)
+
+const here = "compat/apache"
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	r := report.Report{W: os.Stdout}
+	if err := run(ctx, &r, os.Args[1:]); err != nil {
+		r.Case("apache", err)
+	}
+	os.Exit(r.End())
+}
+
+// suite is one run of the command.
+type suite struct {
+	binary  string // empty for Apache Kafka
+	work    string // for the data of the nodes
+	lanes   int
+	limit   time.Duration
+	results *results
+}
+
+func run(ctx context.Context, r *report.Report, wanted []string) (err error) {
+	var s suite
+	var laneErr, limitErr error
+	s.lanes, laneErr = strconv.Atoi(cmp.Or(os.Getenv("LANES"), "4"))
+	s.limit, limitErr = time.ParseDuration(cmp.Or(os.Getenv("LIMIT"), "6m"))
+	tries, triesErr := strconv.Atoi(cmp.Or(os.Getenv("TRIES"), "2"))
+	methods, catalogErr := readCatalog(filepath.Join(here, "target"), strings.Fields(os.Getenv("AREAS")))
+	known, reasonsErr := readReasons(filepath.Join(here, "reasons"))
+	if err := errors.Join(laneErr, limitErr, triesErr, catalogErr, reasonsErr); err != nil {
+		return err
+	}
+	methods = choose(methods, wanted, os.Getenv("QUICK") == "1")
+	if s.work, err = os.MkdirTemp("", "blumfeld-apache-"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(s.work)
+	folder := ".ci/results/apache"
+	if os.Getenv("BROKER") == "kafka" {
+		folder, known = folder+"-on-kafka", nil
+	} else if s.binary = os.Getenv("BINARY"); s.binary == "" {
+		if s.binary, err = process.Build(ctx, s.work); err != nil {
+			return err
+		}
+	}
+	if s.results, err = openResults(folder); err != nil {
+		return err
+	}
+	defer s.results.close(&err)
+	for try := range tries {
+		todo := methods
+		if try > 0 || os.Getenv("FAILED") == "1" {
+			todo = s.results.unexpected(methods, known)
+		}
+		if err := s.runAll(ctx, todo); err != nil {
+			return err
+		}
+	}
+	s.results.report(r, methods, known)
+	return nil
+}
+
+func (s *suite) runAll(ctx context.Context, methods []method) error {
+	all := batches(methods)
+	queue := make(chan []method, len(all))
+	for _, b := range all {
+		queue <- b
+	}
+	close(queue)
+	fmt.Printf("%d methods in %d lanes\n", len(methods), s.lanes)
+	lanes, ctx := errgroup.WithContext(ctx)
+	for range max(s.lanes, 1) {
+		lanes.Go(func() error { return s.lane(ctx, queue) })
+	}
+	return lanes.Wait()
+}
