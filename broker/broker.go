@@ -72,6 +72,8 @@ type Config struct {
 	Bucket       bucket.Store    // nil for the one that blumfeld.tier names
 	// ClusterID is the id of a new cluster. If it is empty, a new cluster gets a random id.
 	ClusterID string
+	// AdminPorts lets a single or joined node open its controller listeners, for admin clients. They must be as safe as the other listeners.
+	AdminPorts bool
 	// Container is true if the broker runs in a container. Clients can then connect through published ports.
 	Container bool
 	// ConsolePassword returns the password for the console and the metrics. The broker calls it at each login. If ConsolePassword is nil,

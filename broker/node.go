@@ -61,6 +61,7 @@ type node struct {
 	configured   config.Listeners
 	listeners    []*server.Listener // for clients and brokers
 	registryPort *server.Listener   // nil unless the schema registry has a port of its own
+	adminPorts   []*server.Listener // see Config.AdminPorts
 	certificates door.Certificates
 	doors        door.Doors
 	keyring      *join.Keyring // nil with a configured list of voters
@@ -183,6 +184,7 @@ func (n *node) listen(ctx context.Context) (err error) {
 	if err := n.bindRegistry(); err != nil {
 		return err
 	}
+	n.bindAdminPorts()
 	if !n.Values.ListsControllers() {
 		if o.Join, err = n.joinOptions(); err != nil {
 			return err
@@ -218,6 +220,9 @@ func (n *node) image() *metadata.Image {
 
 func (n *node) closeListeners() {
 	for _, l := range n.listeners {
+		l.Close()
+	}
+	for _, l := range n.adminPorts {
 		l.Close()
 	}
 	if n.registryPort != nil {
@@ -262,6 +267,7 @@ func (n *node) openFiles(ctx context.Context) (err error) {
 	if n.controller, err = n.cluster.StartController(ctx, n.ClusterID); err != nil {
 		return err
 	}
+	n.controller.SetEndpoints(n.controllerEndpoints())
 	n.following.Store(n.controller)
 	n.parts.push(n.controller.Close)
 	if err := n.dirs.CheckClusterID(n.controller.Image().ClusterID(), false); err != nil {
@@ -336,6 +342,7 @@ func (n *node) newDeps(brokers *peer.Brokers) *api.Deps {
 		Now:                 n.Now,
 	}
 	n.cluster.Connect(deps, brokers)
+	n.connectAdminPorts(deps)
 	return deps
 }
 
@@ -382,6 +389,11 @@ func (n *node) serve(s *server.Server, ready func() error) {
 	for _, l := range n.listeners {
 		for _, socket := range l.Sockets {
 			s.Serve(n.lobby.Yield(socket), l.Name)
+		}
+	}
+	for _, l := range n.adminPorts {
+		for _, socket := range l.Sockets {
+			s.Serve(socket, l.Name)
 		}
 	}
 	if l := n.registryPort; l != nil {

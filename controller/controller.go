@@ -94,6 +94,8 @@ type Controller struct {
 
 	me atomic.Pointer[metadata.Broker] // what this process has asked to register; see storeDirs
 
+	endpoints []metadata.Endpoint // see SetEndpoints
+
 	epoch atomic.Int64         // the broker epoch of this process; 0 until it has registered
 	term  atomic.Pointer[Term] // the current term if this broker is the active controller, otherwise nil
 	terms atomic.Int64         // see Terms

@@ -66,7 +66,7 @@ func describeQuorum(ctx context.Context, d *Deps, r *Request) Reply {
 
 func quorum(ctx context.Context, d *Deps) (p kmsg.DescribeQuorumResponseTopicPartition, nodes []kmsg.DescribeQuorumResponseNode) {
 	q := d.Controller.Quorum(ctx)
-	now := d.Now().UnixMilli()
+	image, now := d.Controller.Image(), d.Now().UnixMilli()
 	p = kmsg.NewDescribeQuorumResponseTopicPartition()
 	p.ErrorMessage = kmsg.StringPtr("")
 	p.LeaderID, p.HighWatermark = q.Leader, q.HighWatermark
@@ -85,6 +85,12 @@ func quorum(ctx context.Context, d *Deps) (p kmsg.DescribeQuorumResponseTopicPar
 		node.NodeID = v.NodeID
 		if names := config.ControllerListenerNames.Of(d.Config); len(names) > 0 && v.Host != "" && !d.alone() {
 			node.Listeners = []kmsg.DescribeQuorumResponseNodeListener{{Name: strings.ToUpper(names[0]), Host: v.Host, Port: uint16(v.Port)}}
+		}
+		if n, _ := image.Node(v.NodeID); len(n.ControllerEndpoints) > 1 && d.Alone == nil {
+			node.Listeners = nil
+			for _, e := range n.ControllerEndpoints {
+				node.Listeners = append(node.Listeners, kmsg.DescribeQuorumResponseNodeListener{Name: e.Listener, Host: e.Host, Port: uint16(e.Port)})
+			}
 		}
 		nodes = append(nodes, node)
 	}

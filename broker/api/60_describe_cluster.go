@@ -65,7 +65,7 @@ func describeCluster(_ context.Context, d *Deps, r *Request) Reply {
 		out.ClusterAuthorizedOperations = r.clusterOperations()
 	}
 	if out.EndpointType == controllerEndpoint {
-		describeControllers(d, out)
+		describeControllers(d, r, out)
 		return answer(out)
 	}
 	image := d.Partitions.Image()
@@ -81,15 +81,39 @@ func describeCluster(_ context.Context, d *Deps, r *Request) Reply {
 	return answer(out)
 }
 
-// describeControllers lists the controllers and names the active one.
-func describeControllers(d *Deps, out *kmsg.DescribeClusterResponse) {
-	out.ClusterID = d.Controller.Image().ClusterID()
-	out.ControllerID = d.Controller.Leader()
-	for _, v := range d.Controller.Voters() {
-		o := kmsg.NewDescribeClusterResponseBroker()
-		o.NodeID, o.Host, o.Port = v.NodeID, v.Host, v.Port
-		out.Brokers = append(out.Brokers, o)
+// describeControllers lists the controllers that have the listener of the request, and names the active one.
+func describeControllers(d *Deps, r *Request, out *kmsg.DescribeClusterResponse) {
+	image, voters := d.Controller.Image(), d.Controller.Voters()
+	out.ClusterID, out.ControllerID = image.ClusterID(), d.Controller.Leader()
+	if d.Alone != nil && r.Listener != d.ControllerListener {
+		// The cluster chooses its voters, and they need not have this listener. This node can do all that an admin client asks for.
+		out.ControllerID = d.NodeID
+		voters = nil
+		for _, b := range image.Brokers() {
+			if !b.Fenced || b.ID == d.NodeID {
+				voters = append(voters, metadata.Voter{NodeID: b.ID, Host: hostOfNode(d, r, b)})
+			}
+		}
 	}
+	for _, v := range voters {
+		e, ok := image.ControllerEndpoint(v, r.Listener)
+		if n, _ := image.Node(v.NodeID); r.Listener == d.ControllerListener && (len(n.ControllerEndpoints) == 0 || d.Alone != nil) {
+			e.Host, e.Port, ok = v.Host, v.Port, true // it has not started yet, or has an older version
+		}
+		if ok {
+			o := kmsg.NewDescribeClusterResponseBroker()
+			o.NodeID, o.Host, o.Port = v.NodeID, e.Host, e.Port
+			out.Brokers = append(out.Brokers, o)
+		}
+	}
+}
+
+// hostOfNode returns a host at which the sender of r can reach a broker's listeners on all interfaces.
+func hostOfNode(d *Deps, r *Request, b metadata.Broker) string {
+	if b.ID == d.NodeID || len(b.Endpoints) == 0 {
+		return r.LocalHost
+	}
+	return b.Endpoints[0].Host
 }
 
 // clusterBrokers lists the brokers that the sender of r can reach.

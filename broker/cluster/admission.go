@@ -17,6 +17,25 @@ func authenticates(v config.Values, l config.Listener) bool {
 	return l.HasSASL() || l.HasTLS() && v.ClientAuth(l) != tls.NoClientCert
 }
 
+// isOpen reports whether each client of a controller listener counts as a node. A further listener without a login is not open if there is an
+// authorizer, because this node needs no such way to the others.
+func isOpen(v config.Values, listeners config.Listeners, l config.Listener) bool {
+	return !authenticates(v, l) && (l == listeners.Controller[0] || v.Policy() == nil)
+}
+
+// checkClient is checkNode for any controller listener of this node.
+func checkClient(v config.Values, listeners config.Listeners, listener string, image *metadata.Image, who api.Identity, host string) error {
+	l := listeners.Controller[slices.IndexFunc(listeners.Controller, func(l config.Listener) bool { return l.Name == listener })]
+	switch {
+	case authenticates(v, l):
+		return checkNode(v, l, image, who, host)
+	case isOpen(v, listeners, l), slices.Contains(v.SuperUserList(), acl.Anonymous),
+		image != nil && mayAct(acl.Policy{}, image, acl.Client{Principal: acl.Anonymous, Host: host}):
+		return nil
+	}
+	return fmt.Errorf("the listener %s has no login: if nodes use it, add %s to %s", l.Name, acl.Anonymous, config.SuperUsers.Name())
+}
+
 // checkNode returns an error unless a client of the secured controller listener l may reach the metadata store. The image is nil while this node
 // has none.
 func checkNode(v config.Values, l config.Listener, image *metadata.Image, who api.Identity, host string) error {

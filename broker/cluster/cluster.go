@@ -95,7 +95,7 @@ type Node interface {
 	LeaveFailedLogs(ctx context.Context) error
 }
 
-// New returns the Node that the configuration describes. It opens the controller listener, if the node needs one.
+// New returns the Node that the configuration describes. It opens the controller listeners, if the node needs them.
 func New(o Options, listeners config.Listeners) (Node, error) {
 	dialers, err := newDialers(o, listeners)
 	if err != nil {
@@ -108,10 +108,10 @@ func New(o Options, listeners config.Listeners) (Node, error) {
 	m := &Member{node: n}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	if o.Values.HasRole("controller") {
-		if m.role, err = newControllerRole(o, listeners.Controller[0]); err != nil {
+		if m.role, err = newControllerRole(o, listeners); err != nil {
 			return nil, err
 		}
-		m.role.warnIfOpen(listeners.Controller[0])
+		m.role.warnIfOpen(listeners)
 	}
 	return m, nil
 }

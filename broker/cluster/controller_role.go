@@ -17,44 +17,66 @@ import (
 	"blumfeld/internal/lib/backoff"
 )
 
-// controllerRole has the parts of a node with the role controller in a cluster: the controller listener, and a voter of the metadata store.
+// controllerRole has the parts of a node with the role controller in a cluster: the controller listeners, and a voter of the metadata store.
 type controllerRole struct {
-	opts     Options
-	listener *server.QuorumListener
-	voter    Voter
-	moved    []metadata.Voter // see VoterOptions.Moved
-	serving  sync.WaitGroup   // for the servers of the metadata store
+	opts      Options
+	listener  *server.QuorumListener // the first of `listeners`
+	listeners []*server.QuorumListener
+	voter     Voter
+	moved     []metadata.Voter // see VoterOptions.Moved
+	serving   sync.WaitGroup   // for the servers of the metadata store
 }
 
-// newControllerRole opens the controller listener.
-func newControllerRole(o Options, configured config.Listener) (*controllerRole, error) {
-	var guard *server.QuorumGuard
-	if configured.HasTLS() || configured.HasSASL() {
-		guard = &server.QuorumGuard{
-			Door: o.Doors[configured.Name], Plaintext: config.ControllerListenerPlaintext.Of(o.Values) != config.PlaintextRefuse, Ready: o.Ready,
-			CheckNode: func(who api.Identity, host string) error {
-				return checkNode(o.Values, configured, o.Image(), who, host)
-			},
+// newControllerRole opens the controller listeners.
+func newControllerRole(o Options, listeners config.Listeners) (*controllerRole, error) {
+	r := &controllerRole{opts: o}
+	for _, configured := range listeners.Controller {
+		l, err := server.Bind(o.Network, configured)
+		if err != nil {
+			r.close()
+			return nil, err
+		}
+		if guard := guardOf(o, listeners, configured); r.listener == nil {
+			r.listener = server.NewGuardedQuorumListener(l, guard, config.MaxConnections.Of(o.Values), settings.DescriptorsOf(o.Values).Quorum, o.Logger)
+			r.listeners = append(r.listeners, r.listener)
+		} else {
+			r.listeners = append(r.listeners, r.listener.Further(l, guard, o.Logger))
 		}
 	}
-	l, err := server.Bind(o.Network, configured)
-	if err != nil {
-		return nil, err
+	return r, nil
+}
+
+// guardOf returns nil if a controller listener has neither a handshake nor a client to refuse.
+func guardOf(o Options, listeners config.Listeners, l config.Listener) *server.QuorumGuard {
+	if !l.HasTLS() && !l.HasSASL() && isOpen(o.Values, listeners, l) {
+		return nil
 	}
-	listener := server.NewGuardedQuorumListener(l, guard, config.MaxConnections.Of(o.Values), settings.DescriptorsOf(o.Values).Quorum, o.Logger)
-	return &controllerRole{opts: o, listener: listener}, nil
+	return &server.QuorumGuard{
+		Door: o.Doors[l.Name], Plaintext: admitsPlaintext(o.Values, listeners, l), Ready: o.Ready,
+		CheckNode: func(who api.Identity, host string) error {
+			return checkClient(o.Values, listeners, l.Name, o.Image(), who, host)
+		},
+	}
+}
+
+// admitsPlaintext is controller.listener.plaintext, which is only for the listener to which this node connects.
+func admitsPlaintext(v config.Values, listeners config.Listeners, l config.Listener) bool {
+	return l == listeners.Controller[0] && config.ControllerListenerPlaintext.Of(v) != config.PlaintextRefuse
 }
 
 // warnIfOpen logs a warning if clients without a login can reach the metadata store.
-func (r *controllerRole) warnIfOpen(configured config.Listener) {
-	l, key := r.listener, config.ControllerListenerPlaintext
-	logger := r.opts.Logger.With("listener", l.Name, "host", l.Host, "port", l.Port)
-	if !authenticates(r.opts.Values, configured) {
-		if !l.Loopback() {
-			logger.Warn("the controller listener has no authentication: every client that can connect to it controls the cluster")
+func (r *controllerRole) warnIfOpen(listeners config.Listeners) {
+	v := r.opts.Values
+	for i, l := range r.listeners {
+		logger := r.opts.Logger.With("listener", l.Name, "host", l.Host, "port", l.Port)
+		if configured := listeners.Controller[i]; isOpen(v, listeners, configured) {
+			if !l.Loopback() {
+				logger.Warn("the controller listener has no authentication: every client that can connect to it controls the cluster")
+			}
+		} else if admitsPlaintext(v, listeners, configured) {
+			logger.Warn("the controller listener still admits PLAINTEXT: every client that can connect to it controls the cluster",
+				"property", config.ControllerListenerPlaintext.Name())
 		}
-	} else if key.Of(r.opts.Values) != config.PlaintextRefuse {
-		logger.Warn("the controller listener still admits PLAINTEXT: every client that can connect to it controls the cluster", "property", key.Name())
 	}
 }
 
@@ -85,9 +107,11 @@ func (r *controllerRole) recordAddress(ctx context.Context, c *controller.Contro
 	}
 }
 
-// close closes the controller listener. The caller must close the metadata store first.
+// close closes the controller listeners. The caller must close the metadata store first.
 func (r *controllerRole) close() {
-	r.listener.Close()
+	for _, l := range r.listeners {
+		l.Close()
+	}
 	r.serving.Wait()
 }
 

@@ -3,10 +3,12 @@ package cluster
 import (
 	"crypto/tls"
 	"fmt"
+	"slices"
 	"time"
 
 	"blumfeld/broker/config"
 	"blumfeld/broker/peer"
+	"blumfeld/controller/metadata"
 )
 
 // dialers connect to the two listeners of other nodes.
@@ -24,7 +26,26 @@ func newDialers(o Options, listeners config.Listeners) (d dialers, err error) {
 	if d.controllers, err = newDialer(o, controllers); err != nil {
 		return d, fmt.Errorf("listener %s: %w", controllers.Name, err)
 	}
+	if o.Image != nil {
+		name := controllers.Name
+		d.controllers.Route = func(address string) string { return routeToVoter(o.Values, o.Image(), name, address) }
+	}
 	return d, nil
+}
+
+// routeToVoter returns the address at which this node reaches a voter. The list in the metadata has the address of the voter's first
+// listener, or of an earlier first one. That need not be the listener whose protocol this node speaks.
+func routeToVoter(v config.Values, image *metadata.Image, listener, address string) string {
+	if image == nil || slices.ContainsFunc(v.Voters(), func(own config.Voter) bool { return own.Address() == address }) {
+		return address
+	}
+	voters, _ := image.Voters()
+	for _, voter := range voters {
+		if e, ok := image.ControllerEndpoint(voter, listener); ok && peer.Address(voter.Host, voter.Port) == address && e.Port != voter.Port {
+			return peer.Address(e.Host, e.Port)
+		}
+	}
+	return address
 }
 
 func newDialer(o Options, l config.NodeListener) (peer.Dialer, error) {

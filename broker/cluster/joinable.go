@@ -153,6 +153,12 @@ func (j *Joinable) clusterOptions() *controller.ClusterOptions {
 func (j *Joinable) Connect(deps *api.Deps, brokers *peer.Brokers) {
 	j.Member.Connect(deps, brokers)
 	deps.ControllerListener, deps.Alone = JoinedControllers, j.Alone
+	deps.CheckNode = func(listener string, _ api.Identity, _ string) error {
+		if listener != JoinedControllers {
+			return errors.New("the nodes of a joined cluster do not use this listener")
+		}
+		return nil
+	}
 }
 
 // Join implements Node.

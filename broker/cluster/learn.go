@@ -28,7 +28,7 @@ func LearnVoters(ctx context.Context, o Options) (config.Values, error) {
 	voter := VoterOptions{Dir: logdirs.MetadataFolder(o.Values)}
 	voter.NodeID, voter.Logger, voter.Dial = settings.NodeID(o.Values), o.Logger, dialers.controllers.Dial
 	if o.Values.HasRole("controller") {
-		role, err := newControllerRole(o, configured.Controller[0])
+		role, err := newControllerRole(o, configured)
 		if err != nil {
 			return o.Values, err
 		}

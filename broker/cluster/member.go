@@ -102,8 +102,11 @@ func (m *Member) StartController(ctx context.Context, clusterID string) (*contro
 func (m *Member) Connect(deps *api.Deps, brokers *peer.Brokers) {
 	if m.role != nil {
 		deps.ControllerListener = m.role.listener.Name
-		deps.CheckNode = func(_ string, who api.Identity, host string) error {
-			return checkNode(m.opts.Values, m.listeners.Controller[0], m.controller.Image(), who, host)
+		for _, l := range m.role.listeners[1:] {
+			deps.FurtherControllerListeners = append(deps.FurtherControllerListeners, l.Name)
+		}
+		deps.CheckNode = func(listener string, who api.Identity, host string) error {
+			return checkClient(m.opts.Values, m.listeners, listener, m.controller.Image(), who, host)
 		}
 		deps.Voters = voterChanges{m.controller, m.role.voter}
 	} else {
@@ -140,7 +143,9 @@ func (m *Member) Control(ctx context.Context, s *server.Server) (net.Addr, error
 
 // beginRole serves the brokers on the controller listener, and takes the duties of the active controller when they fall to this node.
 func (m *Member) beginRole(s *server.Server) {
-	m.role.listener.ServeBrokers(s)
+	for _, l := range m.role.listeners {
+		l.ServeBrokers(s)
+	}
 	m.working.Go(func() { lead(m.ctx, m.role.voter, m.controller, m.moves()) })
 	m.working.Go(func() { m.role.recordAddress(m.ctx, m.controller) })
 }
@@ -225,7 +230,9 @@ func (m *Member) Leave() {
 		m.awaitNewLeaders(m.heartbeats.Leave())
 	}
 	if m.role != nil {
-		m.role.listener.Brokers().Close()
+		for _, l := range m.role.listeners {
+			l.Brokers().Close()
+		}
 	}
 }
 

@@ -33,7 +33,7 @@ type Listeners struct {
 	// If Host is empty, each client gets the address to which it has connected. In a cluster with several nodes, Host
 	// is never empty.
 	Advertised []Listener
-	// Controller are the listeners of controller.listener.names.
+	// Controller are the listeners of controller.listener.names, in the order of this key.
 	Controller []Listener
 	// InterBroker is the name of the listener for connections between brokers.
 	InterBroker string
@@ -70,6 +70,7 @@ func (v Values) Listeners() (Listeners, error) {
 			ls.Bound = append(ls.Bound, l)
 		}
 	}
+	slices.SortStableFunc(ls.Controller, func(a, b Listener) int { return slices.Index(controller, a.Name) - slices.Index(controller, b.Name) })
 	ls.Advertised = slices.Clone(ls.Bound)
 	for i := range ls.Advertised {
 		if everyInterface(ls.Advertised[i].Host) {

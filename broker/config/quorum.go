@@ -96,7 +96,7 @@ func (v Values) checkQuorum() error {
 	return nil
 }
 
-// checkController checks the controller listener of a node in a cluster.
+// checkController checks the controller listeners of a node in a cluster.
 func (v Values) checkController(ls Listeners) error {
 	if !v.HasRole("controller") {
 		return require(len(ls.Controller) == 0,
@@ -109,10 +109,11 @@ func (v Values) checkController(ls Listeners) error {
 		return requirement("The listeners config must only contain KRaft controller listeners from controller.listener.names when process.roles=controller")
 	case len(ls.Controller) == 0:
 		return requirement("controller.listener.names must contain at least one value appearing in the 'listeners' configuration when running the KRaft controller role")
-	case len(ls.Controller) > 1:
-		return errorf("only one listener for controllers is supported, but 'listeners' contains %s", strings.Join(listenerNames(ls.Controller), " and "))
-	case ls.Controller[0].Port < 1 || ls.Controller[0].Port > 65535:
-		return errorf("listener %s: port %d is not between 1 and 65535", ls.Controller[0].Name, ls.Controller[0].Port)
+	}
+	for _, l := range ls.Controller {
+		if l.Port < 1 || l.Port > 65535 {
+			return errorf("listener %s: port %d is not between 1 and 65535", l.Name, l.Port)
+		}
 	}
 	return nil
 }

@@ -42,7 +42,8 @@ func TestVoters(t *testing.T) {
 		{"controller.quorum.bootstrap.servers=a:1,b:1", "!controller.listener.names must contain at least one value appearing in the 'listeners' configuration when running the KRaft controller role"},
 		{both + "controller.quorum.bootstrap.servers=a:1,b:1", "[]"}, // the node asks the controllers for their ids
 		{three + "listeners=PLAINTEXT://:9092,CONTROLLER://:0", "!listener CONTROLLER: port 0 is not between 1 and 65535"},
-		{three + "listeners=PLAINTEXT://:9092,A://:1,B://:2;controller.listener.names=A,B", "!only one listener for controllers is supported, but 'listeners' contains A and B"},
+		{three + "listeners=PLAINTEXT://:9092,A://:1,B://:2;controller.listener.names=A,B", "[{1 a 9093} {2 ::1 9093} {3 c 9093}]"},
+		{three + "listeners=PLAINTEXT://:9092,A://:1,B://:0;controller.listener.names=A,B", "!listener B: port 0 is not between 1 and 65535"},
 
 		// The files that Kafka ships also advertise the listener for controllers.
 		{three + both + "advertised.listeners=PLAINTEXT://a:9092,CONTROLLER://a:9093", "[{1 a 9093} {2 ::1 9093} {3 c 9093}]"},

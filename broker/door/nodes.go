@@ -14,10 +14,19 @@ import (
 // knowNodes tells the door of a listener between nodes under which principal this node enters the same listener of other nodes.
 func (d *Door) knowNodes(o Options) error {
 	brokers, controllers := o.Values.NodeListeners(o.Listeners)
-	for _, l := range []config.NodeListener{brokers, controllers} {
+	used := []config.NodeListener{brokers, controllers}
+	all := slices.Clone(used)
+	for _, further := range o.Listeners.Controller {
+		if controllers.Name != "" && further.Name != controllers.Name { // other nodes can have it as their first
+			all = append(all, config.NodeListener{Listener: further, Mechanism: controllers.Mechanism, MechanismKey: controllers.MechanismKey})
+		}
+	}
+	for i, l := range all {
 		if l.Name == d.listener {
 			own, err := d.ownPrincipal(o.Values, l)
-			if err != nil {
+			if err != nil && i >= len(used) {
+				return nil // the listener is only for admin clients
+			} else if err != nil {
 				return fmt.Errorf("this node cannot log in at other nodes with %s=%s: %w", l.MechanismKey, l.Mechanism, err)
 			}
 			d.isNode = func(principal string) bool { return principal != nameless && principal != "" && principal == own }

@@ -16,10 +16,15 @@ import (
 type Dialer struct {
 	Network  network.Network
 	Security *Security // nil for PLAINTEXT
+	// Route returns the address to which Dial connects instead of the given one. It can be nil.
+	Route func(address string) string
 }
 
 // Dial connects to host:port. When it returns, the TLS handshake and the SASL login are done.
 func (d Dialer) Dial(ctx context.Context, address string) (net.Conn, error) {
+	if d.Route != nil {
+		address = d.Route(address)
+	}
 	nc, err := d.dialTCP(ctx, address)
 	if err != nil || d.Security == nil {
 		return nc, err

@@ -54,7 +54,7 @@ func (r *connectionRates) charge(key string, now time.Time) time.Duration {
 // pace waits until the rates allow a new connection, so the listener accepts no other meanwhile. If the client's address is over its quota,
 // pace takes the connection over and reports false. A listener that is only for nodes has no limit but its own.
 func (s *Server) pace(nc net.Conn, listener string) bool {
-	if listener == s.opts.Controllers {
+	if s.forControllers(listener) {
 		return true
 	}
 	var wait time.Duration

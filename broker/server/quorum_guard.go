@@ -22,7 +22,7 @@ import (
 
 // QuorumGuard is the security of the controller listener.
 type QuorumGuard struct {
-	Door *door.Door
+	Door *door.Door // nil for PLAINTEXT
 	// Plaintext admits connections without TLS and SASL too, and takes them for nodes.
 	Plaintext bool
 	// CheckNode returns why a client must not reach the metadata store, or nil.
@@ -51,6 +51,9 @@ func (q *QuorumListener) pass(nc net.Conn) (e door.Entry, refusal, err error) {
 	e = door.Entry{Conn: nc, Identity: api.Identity{Principal: acl.Anonymous}}
 	if q.guard == nil {
 		return e, nil, nil
+	}
+	if q.guard.Door == nil {
+		return e, q.guard.CheckNode(e.Identity, hostOf(nc.RemoteAddr())), nil
 	}
 	defer func() { // the door decodes what strangers send
 		if p := recover(); p != nil {

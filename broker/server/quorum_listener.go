@@ -33,7 +33,11 @@ type QuorumListener struct {
 	ctx         context.Context        // ends when Close is called
 	cancel      context.CancelFunc
 	working     sync.WaitGroup
+	*quorumConns
+}
 
+// quorumConns counts for all controller listeners of a node together.
+type quorumConns struct {
 	mu sync.Mutex
 	// open has all connections except those in `brokers`, because the server for brokers counts its connections itself. The oldest
 	// is first.
@@ -50,10 +54,22 @@ func NewQuorumListener(l *Listener, most, descriptors int, logger *slog.Logger) 
 
 // NewGuardedQuorumListener is like NewQuorumListener, for a listener of any security protocol. The guard is nil for PLAINTEXT.
 func NewGuardedQuorumListener(l *Listener, guard *QuorumGuard, most, descriptors int, logger *slog.Logger) *QuorumListener {
-	repeats := newRepeatLimiter(logger.Handler())
-	q := &QuorumListener{Listener: l, guard: guard, most: int64(most), descriptors: descriptors, logger: slog.New(repeats), repeats: repeats}
 	at := l.Sockets[0].Addr()
-	q.voters, q.nodes, q.brokers, q.visitors = NewInbox(at), NewInbox(at), NewInbox(at), NewInbox(at)
+	q := &QuorumListener{most: int64(most), descriptors: descriptors, voters: NewInbox(at), nodes: NewInbox(at), quorumConns: new(quorumConns)}
+	return q.begin(l, guard, logger)
+}
+
+// Further begins to accept the connections of another controller listener. It shares the limits, Voters and Nodes with q, so the caller closes
+// both together.
+func (q *QuorumListener) Further(l *Listener, guard *QuorumGuard, logger *slog.Logger) *QuorumListener {
+	further := &QuorumListener{most: q.most, descriptors: q.descriptors, voters: q.voters, nodes: q.nodes, quorumConns: q.quorumConns}
+	return further.begin(l, guard, logger)
+}
+
+func (q *QuorumListener) begin(l *Listener, guard *QuorumGuard, logger *slog.Logger) *QuorumListener {
+	repeats, at := newRepeatLimiter(logger.Handler()), l.Sockets[0].Addr()
+	q.Listener, q.guard, q.logger, q.repeats = l, guard, slog.New(repeats), repeats
+	q.brokers, q.visitors = NewInbox(at), NewInbox(at)
 	q.ctx, q.cancel = context.WithCancel(context.Background())
 	for _, s := range l.Sockets {
 		q.working.Go(func() { acceptAll(s, l.Name, q.logger, q.ctx.Done(), q.accept) })

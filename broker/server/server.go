@@ -183,7 +183,7 @@ func (s *Server) accept(nc net.Conn, listener string, loopback bool) {
 	if s.opts.Container {
 		c.local = hostFor(c.host, c.local, networks(), defaultGateway())
 	}
-	if s.opts.Controllers != "" && listener == s.opts.Controllers {
+	if s.forControllers(listener) {
 		c.sender = new(api.Sender)
 	}
 	replaced, err := s.admit(c)
@@ -211,6 +211,11 @@ func (s *Server) accept(nc net.Conn, listener string, loopback bool) {
 			s.opts.Deps.Controller.ConnectionEnded(c.sender.BrokerID, c.sender.BrokerEpoch)
 		}
 	})
+}
+
+// forControllers reports whether a listener serves api.ControllerTable.
+func (s *Server) forControllers(listener string) bool {
+	return s.opts.Controllers != "" && (listener == s.opts.Controllers || s.opts.Deps.ForControllers(listener))
 }
 
 // hostOf returns the address without its port.

@@ -94,7 +94,7 @@ func (s *Site) hosts() []string {
 	name, _ := os.Hostname()
 	hosts := []string{"localhost", "127.0.0.1", "::1", name}
 	listeners, _ := s.Values.Listeners() // Parse has checked them
-	for _, l := range slices.Concat(listeners.Advertised, listeners.Bound) {
+	for _, l := range slices.Concat(listeners.Advertised, listeners.Bound, listeners.Controller, s.Values.AdvertisedControllerListeners(listeners)) {
 		if l.Host != "" && !net.ParseIP(l.Host).IsUnspecified() {
 			hosts = append(hosts, l.Host)
 			continue

@@ -154,7 +154,7 @@ func (s *Site) Close() {
 // Configure returns c with the values of the site. Before it calls Ready, the broker completes the files for clients.
 func (s *Site) Configure(c broker.Config) broker.Config {
 	ready := c.Ready
-	c.Removed = s.giveUp
+	c.Removed, c.AdminPorts = s.giveUp, true
 	c.Values, c.Join.Gift, c.Agree = s.Values, s.marshalSecrets, s.agree
 	c.Reissue, c.OtherBrokers = s.reissue, s.listOthers
 	if s.newAdmin {

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -17,6 +18,9 @@ type Node struct {
 	Features    map[string]FeatureRange // the levels that the node's program supports
 	Directories []Directory             // the log directories of a broker (KIP-858)
 	Tier        tier.Proof              // see Image.TierProof
+	// ControllerEndpoints has the node's controller listeners. The port 0 stands for the address in the list of voters, and an empty host for
+	// its host.
+	ControllerEndpoints []Endpoint
 
 	Since       int64 // the store's revision of the first announcement of the node's process
 	ModRevision int64
@@ -44,6 +48,18 @@ func (i *Image) Node(id int32) (Node, bool) {
 		return Node{}, false // a program that announces nothing has registered since then
 	}
 	return n, ok
+}
+
+// ControllerEndpoint returns the address that a voter has announced for a controller listener.
+func (i *Image) ControllerEndpoint(v Voter, listener string) (Endpoint, bool) {
+	n, _ := i.Node(v.NodeID)
+	for _, e := range n.ControllerEndpoints {
+		if e.Listener == listener {
+			e.Host, e.Port = cmp.Or(e.Host, v.Host), cmp.Or(e.Port, v.Port)
+			return e, true
+		}
+	}
+	return Endpoint{}, false
 }
 
 // Announce returns the operations that write the announcement of a node.
@@ -75,7 +91,7 @@ func (n Node) encode() []byte {
 	v = appendInt(v, 5, int64(n.Tier.Standing))
 	v = appendString(v, 6, n.Tier.Store)
 	v = appendString(v, 7, n.Tier.Asked)
-	return appendString(v, 8, n.Tier.Address)
+	return appendEndpoints(appendString(v, 8, n.Tier.Address), 9, n.ControllerEndpoints)
 }
 
 // decodeNode decodes an announcement that was written at revision rev. Like the epoch of a broker, Since is stored as 0 at first.
@@ -93,7 +109,7 @@ func decodeNode(v []byte, rev int64) (Node, error) {
 	})
 	err := decode(v, into{
 		1: small(&n.Format), 2: feature, 3: directories, 4: &n.Since,
-		5: small(&n.Tier.Standing), 6: &n.Tier.Store, 7: &n.Tier.Asked, 8: &n.Tier.Address,
+		5: small(&n.Tier.Standing), 6: &n.Tier.Store, 7: &n.Tier.Asked, 8: &n.Tier.Address, 9: eachEndpoint(&n.ControllerEndpoints),
 	})
 	return n, err
 }

@@ -3,6 +3,8 @@ package metadata
 import (
 	"maps"
 	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // MaxPartitionsPerTopic limits how much memory a damaged topicRecord can allocate.
@@ -146,13 +148,7 @@ func decodePartitionState(v []byte, rev int64) (p PartitionState, err error) {
 func (b Broker) Encode() []byte {
 	v := appendInt(nil, 1, int64(b.ID))
 	v = appendString(v, 2, b.Rack)
-	for _, e := range b.Endpoints {
-		m := appendString(nil, 1, e.Listener)
-		m = appendString(m, 2, e.Protocol)
-		m = appendString(m, 3, e.Host)
-		m = appendInt(m, 4, int64(e.Port))
-		v = appendBytes(v, 3, m)
-	}
+	v = appendEndpoints(v, 3, b.Endpoints)
 	v = appendBytes(v, 4, b.Incarnation[:])
 	v = appendInt(v, 5, b.Epoch)
 	v = appendBool(v, 6, b.Fenced)
@@ -176,9 +172,8 @@ func (b Broker) Encode() []byte {
 // of its first write, which the writer does not know yet. So the new registration is stored with epoch 0, and rev is
 // its epoch. A later change stores the epoch explicitly.
 func decodeBroker(v []byte, rev int64) (b Broker, err error) {
-	endpoints := each(&b.Endpoints, func(e *Endpoint) into { return into{1: &e.Listener, 2: &e.Protocol, 3: &e.Host, 4: &e.Port} })
 	err = decode(v, into{
-		1: &b.ID, 2: &b.Rack, 3: endpoints, 4: &b.Incarnation, 5: &b.Epoch,
+		1: &b.ID, 2: &b.Rack, 3: eachEndpoint(&b.Endpoints), 4: &b.Incarnation, 5: &b.Epoch,
 		6: &b.Fenced, 7: &b.Leaving, 8: &b.Unclean, 9: &b.Alone, 10: &b.InterBroker,
 		20: &b.Dirs, 21: &b.CordonedDirs, 30: (*string)(&b.Sick),
 	})
@@ -282,4 +277,19 @@ func decodeFeatures(v []byte) (map[string]int16, error) {
 		return nil
 	}})
 	return levels, err
+}
+
+func appendEndpoints(v []byte, field protowire.Number, endpoints []Endpoint) []byte {
+	for _, e := range endpoints {
+		m := appendString(nil, 1, e.Listener)
+		m = appendString(m, 2, e.Protocol)
+		m = appendString(m, 3, e.Host)
+		m = appendInt(m, 4, int64(e.Port))
+		v = appendBytes(v, field, m)
+	}
+	return v
+}
+
+func eachEndpoint(to *[]Endpoint) func([]byte) error {
+	return each(to, func(e *Endpoint) into { return into{1: &e.Listener, 2: &e.Protocol, 3: &e.Host, 4: &e.Port} })
 }

@@ -4,6 +4,8 @@ package bubble
 
 import (
 	"fmt"
+	"net/http"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"blumfeld/broker"
 	"blumfeld/integration/cluster"
 	"blumfeld/integration/wait"
 	"blumfeld/security/acl"
@@ -150,6 +153,99 @@ func TestRightsAtController(t *testing.T) {
 				}
 				if _, err := configAt(t, user, kmsg.ConfigResourceTypeTopic, topic, "cleanup.policy"); (err == nil) != (tt.node == nil) {
 					t.Errorf("the user afterwards: %v", err)
+				}
+			})
+		})
+	}
+}
+
+// controllersAt returns the addresses in the response of DescribeCluster.
+func controllersAt(t *testing.T, to kmsg.Requestor) (addresses []string) {
+	t.Helper()
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.EndpointType = 2
+	resp, err := req.RequestWith(t.Context(), to)
+	if err != nil || resp.ErrorCode != 0 {
+		t.Fatalf("DescribeCluster: %+v, error %v", resp, err)
+	}
+	for _, b := range resp.Brokers {
+		addresses = append(addresses, fmt.Sprint(b.Host, ":", b.Port))
+	}
+	return addresses
+}
+
+// The broker 3 has the controllers' second listener as its own.
+func TestSeveralControllerListeners(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newNodesWithControllers(t, "controller.listener.names=CONTROLLER,SECOND",
+			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECOND:PLAINTEXT")
+		for _, n := range c.node[3:] {
+			n.properties = append(n.properties, "listeners=SECOND://:9095,CONTROLLER://HOST:9093")
+		}
+		c.node[5].properties = append(c.node[5].properties, "advertised.listeners=SECOND://outside:19095")
+		c.node[2].properties = append(c.node[2].properties, "controller.listener.names=SECOND",
+			fmt.Sprintf("controller.quorum.voters=4@%s:9095,5@%s:9095,6@%s:9095", ip(3), ip(4), ip(5)))
+		c.StartAll()
+		c.CreateTopic(c.Admin, topic, 1)
+		c.AwaitInSync(c.Admin, topic)
+		for port, want := range map[string][]string{
+			":9093": {ip(3) + ":9093", ip(4) + ":9093", ip(5) + ":9093"},
+			":9095": {ip(3) + ":9095", ip(4) + ":9095", "outside:19095"},
+		} {
+			to := c.clientAt(ip(4) + port)
+			if got := controllersAt(t, to); !slices.Equal(got, want) {
+				t.Errorf("the controllers at %s are %v, want %v", port, got, want)
+			}
+			createWithDefaults(t, to, "at"+port[1:])
+		}
+	})
+}
+
+// With an authorizer, a second listener without a login must not undo the security of the first.
+func TestOpenSecondControllerListener(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := securedNodes(t, "SASL_PLAINTEXT", nil, "super.users=", "allow.everyone.if.no.acl.found=true", "controller.listener.names=CONTROLLER,SECOND",
+			"listeners=PLAINTEXT://HOST:9092,BROKERS://HOST:9094,CONTROLLER://HOST:9093,SECOND://HOST:9095",
+			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,BROKERS:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT,SECOND:PLAINTEXT")
+		c.StartAll()
+		if err := allowAt(t, c.clientAt(ip(0)+":9095"), acl.Anonymous); err != kerr.ClusterAuthorizationFailed {
+			t.Errorf("CreateAcls: %v", err)
+		}
+		client := http.Client{Transport: &http.Transport{DialContext: c.machines.Dial, DisableKeepAlives: true}}
+		resp, err := client.Get("http://" + ip(0) + ":9095/members")
+		c.Check(err)
+		defer resp.Body.Close()
+		if resp.StatusCode != http.StatusUnauthorized {
+			t.Errorf("the metadata store answers %s", resp.Status)
+		}
+	})
+}
+
+func TestControllerListenerOfSingleNode(t *testing.T) {
+	for _, opens := range []bool{false, true} {
+		t.Run(fmt.Sprint(opens), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := newSingleNode(t, "listeners=PLAINTEXT://HOST:9092,CONTROLLER://:9093", authorizer, "super.users=User:ANONYMOUS;User:node1",
+					"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "sasl.enabled.mechanisms=PLAIN",
+					plainLogin("controller", "node", "secret"))
+				c.node[0].adjust = func(c *broker.Config) { c.AdminPorts = opens }
+				c.StartAll()
+				address := ip(0) + ":9093"
+				if !opens {
+					if nc, err := c.machines.Dial(t.Context(), "tcp", address); err == nil {
+						nc.Close()
+						t.Error("the port is open")
+					}
+					return
+				}
+				admin := c.clientAt(address, kgo.SASL(plain.Auth{User: "node1", Pass: "secret"}.AsMechanism()))
+				if got := controllersAt(t, admin); !slices.Equal(got, []string{address}) {
+					t.Errorf("the controllers are %v", got)
+				}
+				c.Check(allowAt(t, admin, "User:node2"))
+				user := c.clientAt(address, kgo.SASL(plain.Auth{User: "node", Pass: "secret"}.AsMechanism()))
+				if err := allowAt(t, user, "User:node"); err != kerr.ClusterAuthorizationFailed {
+					t.Errorf("a user gives itself a right: %v", err)
 				}
 			})
 		})
