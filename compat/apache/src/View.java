@@ -4,13 +4,16 @@ import static net.bytebuddy.matcher.ElementMatchers.isDeclaredBy;
 import static net.bytebuddy.matcher.ElementMatchers.nameContains;
 import static net.bytebuddy.matcher.ElementMatchers.not;
 
+import java.lang.reflect.Field;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
 import java.util.Collection;
 import java.util.Optional;
+import java.util.stream.Stream;
 import net.bytebuddy.ByteBuddy;
 import net.bytebuddy.description.modifier.Visibility;
 import net.bytebuddy.dynamic.scaffold.subclass.ConstructorStrategy;
@@ -62,6 +65,12 @@ interface View {
         Object standIn = ObjenesisHelper.newInstance(SUBCLASSES.get(type));
         try {
             standIn.getClass().getField("view").set(standIn, (InvocationHandler) (self, method, args) -> answer(view, method, args));
+            for (Field field : type.getFields()) { // a field cannot be intercepted, so it gets its view now
+                if (!Modifier.isStatic(field.getModifiers()) && Stream.of(view.getClass().getMethods()).anyMatch(m -> m.getName().equals(field.getName()))) {
+                    field.setAccessible(true);
+                    field.set(standIn, convert(view.getClass().getMethod(field.getName()).invoke(view), field.getGenericType()));
+                }
+            }
         } catch (ReflectiveOperationException e) {
             throw new IllegalStateException(e);
         }
