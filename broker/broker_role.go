@@ -40,7 +40,8 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 		Values: v, Live: live, Cluster: n.cluster, Store: n.store, Controller: n.controller, Set: p.set, Brokers: brokers, Now: n.Now, Logger: n.Logger,
 	})
 	n.parts.push(c.Close)
-	site := site{listeners: n.listeners, endpoints: server.Advertised(n.listeners, n.configured.Advertised), password: n.ConsolePassword, container: n.Container}
+	changeListeners := n.followListeners(live)
+	site := site{listeners: n.added.Load().Sockets(), endpoints: n.advertised(live.At(n.controller.Image())), password: n.ConsolePassword, container: n.Container}
 	site.checkAnnounced(ctx, n.Network, n.Logger)
 	deps := n.brokerDeps(brokers, p, c)
 	schemas := n.addRegistry(deps, brokers)
@@ -63,6 +64,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 		limitConnections(s, v)
 		s.SetOverrides(v)
 		n.certificates.Apply(v)
+		changeListeners(image)
 	}
 	configure(n.controller.Image())
 	if err := n.joinAndDetectRollback(ctx, cluster.Broker{Endpoints: site.endpoints, Dirs: n.dirs, Set: p.set, Live: live, Server: s, Replication: p.replication}); err != nil {

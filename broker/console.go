@@ -14,6 +14,7 @@ import (
 
 	"blumfeld/broker/config"
 	"blumfeld/broker/console"
+	"blumfeld/broker/door"
 	"blumfeld/broker/metrics"
 	"blumfeld/broker/peer"
 	"blumfeld/broker/registry"
@@ -35,7 +36,7 @@ func (n *node) pages(s *server.Server, site site, set *replica.Set, measured *me
 	}
 	listeners := n.webListeners()
 	return web.NewHandler(web.Options{
-		Listeners: listeners, Hosts: append(site.hosts(), config.ConsoleHosts.Of(n.Values)...), Rights: rights, Now: n.Now, Warn: s.Logger().Warn,
+		Listeners: listeners, Added: n.addedForPages, Hosts: append(site.hosts(), config.ConsoleHosts.Of(n.Values)...), Rights: rights, Now: n.Now, Warn: s.Logger().Warn,
 		Ready:     n.checkReady,
 		Readiness: func() any { return n.readiness() },
 		InSync:    func() error { return checkInSync(n.controller.Image().Topics(), id) },
@@ -77,13 +78,20 @@ func (n *node) pages(s *server.Server, site site, set *replica.Set, measured *me
 func (n *node) webListeners() map[string]web.Listener {
 	all := make(map[string]web.Listener)
 	for _, l := range slices.Concat(n.configured.Bound, n.configured.Controller) {
-		w := web.Listener{TLS: l.HasTLS(), Certificates: l.HasTLS() && n.certificates.Sources[l.Name].Server().ClientAuth != tls.NoClientCert}
-		if l.HasSASL() {
-			w.Users = n.doors[l.Name]
-		}
-		all[l.Name] = w
+		all[l.Name] = webListener(l, n.certificates, n.doors[l.Name])
+	}
+	for _, l := range n.addedListeners() {
+		all[l.Name] = webListener(l.Config, l.Certificates, l.Door)
 	}
 	return all
+}
+
+func webListener(l config.Listener, c door.Certificates, d *door.Door) web.Listener {
+	w := web.Listener{TLS: l.HasTLS(), Certificates: l.HasTLS() && c.Sources[l.Name].Server().ClientAuth != tls.NoClientCert}
+	if l.HasSASL() {
+		w.Users = d
+	}
+	return w
 }
 
 // visitors returns console.Options.Visitor.
@@ -101,7 +109,7 @@ func (n *node) visitors(s *server.Server, schemas *registry.Service) func(contex
 			v.SeesSubject = func(subject string) bool { return schemas.Shows(who, subject) }
 		}
 		// Without security, the console connects like any client. That also works with older brokers.
-		if authorizer || n.doors[who.Listener] != nil || n.controller.Image().Joined() {
+		if _, added := n.added.Load().Added(who.Listener); added || authorizer || n.doors[who.Listener] != nil || n.controller.Image().Joined() {
 			v.DialOther = func(ctx context.Context, broker int32) (net.Conn, error) { return nodes.DialFor(ctx, broker, who) }
 		}
 		return v, err

@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"net/http"
-	"slices"
 
 	"blumfeld/broker/peer"
 	"blumfeld/broker/server"
@@ -13,7 +12,7 @@ import (
 
 // allowFaults returns the rules of this broker, or nil if its start does not allow faults.
 func (n *node) allowFaults() *injector.Set {
-	open := slices.ContainsFunc(n.listeners, func(l *server.Listener) bool { return !l.Loopback() })
+	open := !n.onLoopback()
 	if n.Faults || n.Chaos != nil || n.FaultsOnLoopback && !open {
 		if n.faults != nil { // after a reset
 			return n.faults

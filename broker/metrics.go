@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"crypto/x509"
+	"maps"
 	"net/http"
 	"time"
 
@@ -14,12 +15,13 @@ import (
 	"blumfeld/broker/server"
 	"blumfeld/broker/settings"
 	"blumfeld/broker/web"
+	"blumfeld/security/certs"
 )
 
 // collector returns the metrics of the node. b is nil if it is only a controller.
 func (n *node) collector(s *server.Server, b *metrics.Broker) *metrics.Collector {
 	return &metrics.Collector{
-		NodeID: settings.NodeID(n.Values), Server: s, Controller: n.controller, Doors: n.doors, Expiries: n.expiries, NodeCertificate: n.nodeCertificate, Broker: b,
+		NodeID: settings.NodeID(n.Values), Server: s, Controller: n.controller, Doors: n.doors, AddedDoors: n.addedDoors, Expiries: n.expiries, NodeCertificate: n.nodeCertificate, Broker: b,
 		NoRoom: n.noRoom.Load,
 	}
 }
@@ -35,7 +37,12 @@ func (n *node) brokerMetrics(set *replica.Set, c *coordinators.Coordinators, oth
 // expiries is metrics.Collector.Expiries.
 func (n *node) expiries() map[string]time.Time {
 	all := make(map[string]time.Time)
-	for listener, source := range n.certificates.Sources {
+	sources := make(map[string]*certs.Source)
+	maps.Copy(sources, n.certificates.Sources)
+	for _, l := range n.addedListeners() {
+		maps.Copy(sources, l.Certificates.Sources)
+	}
+	for listener, source := range sources {
 		if at := source.Expiry(); !at.IsZero() {
 			all[listener] = at
 		}

@@ -15,6 +15,7 @@ import (
 	"blumfeld/broker/cluster"
 	"blumfeld/broker/config"
 	"blumfeld/broker/door"
+	"blumfeld/broker/internal/listeners"
 	"blumfeld/broker/internal/reset"
 	"blumfeld/broker/internal/selfcheck"
 	"blumfeld/broker/join"
@@ -64,7 +65,9 @@ type node struct {
 	adminPorts   []*server.Listener // see Config.AdminPorts
 	certificates door.Certificates
 	doors        door.Doors
-	keyring      *join.Keyring // nil with a configured list of voters
+	doorOptions  door.Options
+	added        atomic.Pointer[listeners.Set] // nil until the broker role starts
+	keyring      *join.Keyring                 // nil with a configured list of voters
 	cluster      cluster.Node
 	dirs         *logdirs.Dirs
 	store        store.Store
@@ -158,7 +161,7 @@ func (n *node) listen(ctx context.Context) (err error) {
 		return err
 	}
 	o := cluster.Options{
-		Doors: n.doors, Certificates: n.certificates.Sources, CheckTLS: n.certificates.Check, Image: n.image,
+		Doors: n.doors, Certificates: n.certificates.Sources, CheckTLS: n.checkOwnSettings, Image: n.image,
 		Values: n.Values, Network: n.Network, Ready: n.checkReady, Logger: n.Logger,
 		OpenStore: n.OpenStore, OpenVoter: n.notingVote(n.withControllerMetrics()), LearnVoters: n.LearnVoters, OpenRemote: n.OpenRemote,
 		HasVoter: n.HasVoter, DiscardVoter: n.DiscardVoter, NoRoom: n.noRoom.Store,
@@ -199,14 +202,15 @@ func (n *node) listen(ctx context.Context) (err error) {
 
 // openDoors reads the certificates and logins. A node needs them already to learn the voters.
 func (n *node) openDoors() error {
-	listeners, err := n.Values.Listeners()
+	configured, err := n.Values.Listeners()
 	if err != nil {
 		return err
 	}
-	if n.certificates, err = door.NewCertificates(n.Values, listeners, n.Now, n.Logger); err != nil {
+	if n.certificates, err = door.NewCertificates(n.Values, configured, n.Now, n.Logger); err != nil {
 		return err
 	}
-	n.doors, err = door.New(door.Options{Values: n.Values, Listeners: listeners, Certificates: n.certificates, Reissue: n.reissue(), Image: n.image, Now: n.Now, Logger: n.Logger})
+	n.doorOptions = door.Options{Values: n.Values, Listeners: configured, Certificates: n.certificates, Reissue: n.reissue(), Image: n.image, Now: n.Now, Logger: n.Logger}.Shared()
+	n.doors, err = door.New(n.doorOptions)
 	return err
 }
 
@@ -219,6 +223,9 @@ func (n *node) image() *metadata.Image {
 }
 
 func (n *node) closeListeners() {
+	if set := n.added.Load(); set != nil {
+		set.Close()
+	}
 	for _, l := range n.listeners {
 		l.Close()
 	}
@@ -386,6 +393,9 @@ func limitConnections(s *server.Server, v config.Values) {
 
 // serve begins to accept connections. From now on `ready` answers /readyz.
 func (n *node) serve(s *server.Server, ready func() error) {
+	if set := n.added.Load(); set != nil {
+		set.Serve(s)
+	}
 	for _, l := range n.listeners {
 		for _, socket := range l.Sockets {
 			s.Serve(n.lobby.Yield(socket), l.Name)

@@ -67,7 +67,7 @@ func move(d *Deps, topic string, partition int32, dir string) error {
 	}
 	err := error(kerr.LogDirNotFound)
 	for _, l := range d.Partitions.Dirs() {
-		if dir != absolute(l.Path()) && dir != l.Path() { // Deviation: Kafka knows only the first
+		if dir != absolute(l.Path()) && dir != l.Path() { // older versions told the second
 			continue
 		}
 		switch {

@@ -52,8 +52,8 @@ func (c configRights) check(r metadata.ConfigResource, before, after map[string]
 func (c configRights) checkKey(r metadata.ConfigResource, key string, after map[string]string) (right string, _ error) {
 	switch r.Type {
 	case metadata.ResourceBroker:
-		// These move replicas and remove brokers. The settings of TLS decide who is a user or a node.
-		if key == config.DrainBrokers.Name() || key == config.BalanceEnable.Name() || key == config.RepairAfterMs.Name() || isOfTLS(key) {
+		// These move replicas and remove brokers. The settings of listeners decide who is a user or a node.
+		if key == config.DrainBrokers.Name() || key == config.BalanceEnable.Name() || key == config.RepairAfterMs.Name() || decidesWhoEnters(key) {
 			return "Alter on the cluster", c.access.Check(acl.Alter, acl.Cluster())
 		}
 	case metadata.ResourceTopic:
@@ -69,12 +69,14 @@ func (c configRights) checkKey(r metadata.ConfigResource, key string, after map[
 	return "", nil
 }
 
-// isOfTLS also knows a key with the prefix of a listener, whose name can be ssl.
-func isOfTLS(key string) bool {
+// decidesWhoEnters also knows a key with the prefix of a listener, whose name can be ssl.
+func decidesWhoEnters(key string) bool {
 	if rest, ok := strings.CutPrefix(key, "listener.name."); ok {
 		_, key, _ = strings.Cut(rest, ".")
 	}
-	return strings.Contains("."+key, ".ssl.")
+	return key == config.ListenersKey.Name() || key == config.ListenerSecurityProtocolMap.Name() ||
+		strings.Contains("."+key, ".ssl.") || strings.Contains("."+key, ".sasl.") ||
+		strings.HasSuffix(key, config.PrincipalBuilderClass.Name()) || strings.HasSuffix(key, config.ConnectionsMaxReauthMs.Name())
 }
 
 // checkDeadLetters requires the rights for what the broker will do in the client's place.

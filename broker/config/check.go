@@ -63,7 +63,9 @@ func (v Values) checkLogs() []error {
 		require(LogCleanerDedupeBufferSize.Of(v)/max(1, int64(LogCleanerThreads.Of(v))) > 1<<20,
 			"log.cleaner.dedupe.buffer.size must be at least 1MB per cleaner thread."),
 	}
-	if cordoned := CordonedLogDirs.Of(v); !slices.Equal(cordoned, []string{"*"}) {
+	if cordoned := CordonedLogDirs.Of(v); slices.Contains(cordoned, "*") {
+		errs = append(errs, require(len(cordoned) == 1, "When cordoned.log.dirs is set to *, it must not contain other values"))
+	} else {
 		missing := slices.DeleteFunc(cordoned, func(dir string) bool { return slices.Contains(v.LogDirs(), dir) })
 		errs = append(errs, require(len(missing) == 0,
 			"All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : "+strings.Join(missing, ", ")))

@@ -16,10 +16,6 @@ func securityWithoutPrefix() []string {
 		"ssl.truststore.type", "ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.certificates"}
 }
 
-// fixedHere returns the keys that can change dynamically in Kafka, but not in this broker: it cannot open and close listeners while
-// it runs.
-func fixedHere() []string { return []string{ListenersKey.Name(), ListenerSecurityProtocolMap.Name()} }
-
 // dynamicDef returns the definition for validating a dynamic broker key, or false
 // for an unknown key. Kafka accepts unknown keys, because they can belong to
 // plug-ins.
@@ -81,11 +77,6 @@ func (v Values) ValidateBrokerDynamic(perBroker bool, proposed map[string]string
 	} else if err := checkOnlyForCluster(proposed); err != nil {
 		return err
 	}
-	for _, key := range fixedHere() {
-		if _, ok := proposed[key]; ok {
-			return errorf("%s cannot change while this broker runs", key)
-		}
-	}
 	if err := v.checkSASLChange(proposed); err != nil {
 		return err
 	}
@@ -93,8 +84,12 @@ func (v Values) ValidateBrokerDynamic(perBroker bool, proposed map[string]string
 	if perBroker {
 		next = v.With(proposed, v.cluster)
 	}
+	next = v.withoutStaleListeners(next)
 	for _, err := range next.check() {
 		return apiError(err)
+	}
+	if err := v.checkListenerChange(next); err != nil {
+		return err
 	}
 	return v.checkReconfiguration(next)
 }
@@ -122,6 +117,10 @@ func (v Values) checkReconfiguration(next Values) error {
 	if why == "" {
 		return nil
 	}
+	return reconfigurationError(why)
+}
+
+func reconfigurationError(why string) error {
 	return errorf("Invalid value org.apache.kafka.common.config.ConfigException: %s for configuration Invalid dynamic configuration", why)
 }
 

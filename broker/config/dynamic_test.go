@@ -51,8 +51,10 @@ func TestValidateBrokerDynamic(t *testing.T) {
 		{one, "log.local.retention.bytes=1001;log.local.retention.ms=-1;log.retention.ms=-1", ""},
 		{one, "log.remote.copy.lag.ms=604800001", threads + "Invalid value 604800001 for configuration log.remote.copy.lag.ms: Value must not exceed log.local.retention.ms (effective value: 604800000) for configuration Invalid dynamic configuration"},
 		{one, "log.remote.copy.lag.bytes=9;log.local.retention.bytes=8", threads + "Invalid value 9 for configuration log.remote.copy.lag.bytes: Value must not exceed log.local.retention.bytes (effective value: 8) for configuration Invalid dynamic configuration"},
-		// Kafka accepts this change.
-		{one, "listeners=PLAINTEXT://localhost:1", "listeners cannot change while this broker runs"},
+		{one, "cordoned.log.dirs=*,/a", "requirement failed: When cordoned.log.dirs is set to *, it must not contain other values"},
+		{one, "listeners=PLAINTEXT://localhost:1", ""},
+		{one, "listeners=PLAINTEXT://localhost:9092,X://:1", "Error creating broker listeners from '[PLAINTEXT://localhost:9092, X://:1]': No security protocol defined for listener X"},
+		{one, "listener.security.protocol.map=PLAINTEXT:SSL", threads + "Security protocol cannot be updated for existing listener ListenerName(PLAINTEXT) for configuration Invalid dynamic configuration"},
 	} {
 		v := parse(t, nil)
 		got := ""

@@ -121,6 +121,9 @@ func reachesTLS(key string, d *Def) bool {
 // WithoutEffect is Defs.WithoutEffect for a dynamic key of this broker. It also knows which listeners have TLS.
 func (v Values) WithoutEffect(key, valid string) string {
 	if d, ok := listenerKey(key); ok && ofSecurity(d) {
+		if d.Applied && v.isForAddedListener(key) {
+			return ""
+		}
 		listeners, _ := v.Listeners() // Parse has checked them
 		_, controllers := v.NodeListeners(listeners)
 		all := append(slices.Concat(listeners.Bound, listeners.Controller), controllers.Listener)

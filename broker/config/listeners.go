@@ -169,7 +169,7 @@ func (v Values) protocolMap() (map[string]string, error) {
 		}
 		protocols[name] = protocol
 	}
-	if _, configured := v.static[key]; !configured && !v.secured() {
+	if _, configured := v.given(key); !configured && !v.secured() {
 		for _, name := range ControllerListenerNames.Of(v) {
 			if _, ok := protocols[listenerName(name)]; !ok {
 				protocols[listenerName(name)] = "PLAINTEXT"

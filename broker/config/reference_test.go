@@ -159,9 +159,6 @@ func updateText(d *Def) string {
 	if _, ok := dynamicOnlyDefs().Lookup(d.Name); ok {
 		return d.Update.String() + ", only at run time"
 	}
-	if slices.Contains(fixedHere(), d.Name) {
-		return fmt.Sprintf("%v (Kafka: %v)", ReadOnly, d.Update)
-	}
 	return d.Update.String()
 }
 

@@ -100,11 +100,15 @@ func classKeys() []BrokerKey[ClassName] {
 // checkSASL checks the classes under all prefixes, and the first users.
 func (v Values) checkSASL() error {
 	_, err := v.FirstUsers()
-	errs := []error{err}
-	for _, key := range slices.Sorted(maps.Keys(v.static)) {
+	return errors.Join(err, checkClasses(v.static))
+}
+
+func checkClasses(settings map[string]string) error {
+	var errs []error
+	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		for _, k := range classKeys() {
 			if prefix, ok := strings.CutSuffix(key, k.Name()); ok && (prefix == "" || strings.HasPrefix(prefix, "listener.name.")) {
-				if err := sasl.CheckClass(k.Name(), v.static[key]); err != nil {
+				if err := sasl.CheckClass(k.Name(), settings[key]); err != nil {
 					errs = append(errs, errorf("%s%v", prefix, err))
 				}
 			}
@@ -113,16 +117,20 @@ func (v Values) checkSASL() error {
 	return errors.Join(errs...)
 }
 
-// checkSASLChange refuses the dynamic settings that a listener with SASL reads only at the start.
+// checkSASLChange refuses the dynamic settings that a listener with SASL reads only when it opens.
 //
-// Deviation: Kafka stores them, and uses them for new listeners and after a restart.
+// Deviation: Kafka stores them, and uses them after a restart.
 func (v Values) checkSASLChange(proposed map[string]string) error {
-	listeners, _ := v.Listeners()
-	all := slices.Concat(listeners.Bound, listeners.Controller)
+	static, _ := v.With(nil, nil).Listeners()
+	open, stale := v.DynamicListeners()
+	if stale != nil {
+		open = static.Bound
+	}
+	all := slices.Concat(open, static.Controller)
 	hasSASL, hasTLS := slices.ContainsFunc(all, Listener.HasSASL), slices.ContainsFunc(all, Listener.HasTLS)
 	for _, key := range slices.Sorted(maps.Keys(proposed)) {
 		d, known := dynamicDef(key)
-		if old, had := v.broker[key]; !known || had && old == proposed[key] {
+		if old, had := v.broker[key]; !known || had && old == proposed[key] || isForLaterListener(key, all) {
 			continue
 		}
 		ofSASL := strings.HasPrefix(d.Name, "sasl.") || d == ConnectionsMaxReauthMs.def

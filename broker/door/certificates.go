@@ -18,8 +18,10 @@ type Certificates struct {
 	Sources   map[string]*certs.Source
 	listeners config.Listeners
 	static    config.Values
-	logger    *slog.Logger
-	state     *atomic.Pointer[tlsState]
+	// The listeners at which this node connects to others. Dynamic settings must not change their protocols.
+	brokers, controllers config.NodeListener
+	logger               *slog.Logger
+	state                *atomic.Pointer[tlsState]
 }
 
 // tlsState has settings by the name of the listener. As in Kafka, only the stores of a running listener change.
@@ -38,10 +40,15 @@ func sameButStores(a, b certs.Settings) bool { return reflect.DeepEqual(withStor
 
 // NewCertificates reads the stores.
 func NewCertificates(v config.Values, listeners config.Listeners, now func() time.Time, logger *slog.Logger) (Certificates, error) {
-	c := Certificates{make(map[string]*certs.Source), listeners, v, logger, new(atomic.Pointer[tlsState])}
-	c.state.Store(&tlsState{started: c.settings(v)})
+	brokers, controllers := v.NodeListeners(listeners)
+	return readCertificates(Certificates{listeners: listeners, static: v, brokers: brokers, controllers: controllers, logger: logger}, now)
+}
+
+func readCertificates(c Certificates, now func() time.Time) (Certificates, error) {
+	c.Sources, c.state = make(map[string]*certs.Source), new(atomic.Pointer[tlsState])
+	c.state.Store(&tlsState{started: c.settings(c.static)})
 	for name, settings := range c.state.Load().started {
-		source, err := certs.NewSource(settings, now, logger.With("listener", name))
+		source, err := certs.NewSource(settings, now, c.logger.With("listener", name))
 		if err != nil {
 			return Certificates{}, fmt.Errorf("listener %s: %w", name, err)
 		}
@@ -92,7 +99,7 @@ func (c Certificates) Apply(v config.Values) {
 
 // settings returns the settings of each listener. No dynamic key changes which listeners these are.
 func (c Certificates) settings(v config.Values) map[string]certs.Settings {
-	brokers, controllers := v.NodeListeners(c.listeners)
+	brokers, controllers := c.brokers, c.controllers
 	open := slices.Concat(c.listeners.Controller, c.listeners.Bound)
 	all := make(map[string]certs.Settings)
 	for i, l := range append(open, controllers.Listener) {

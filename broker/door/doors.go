@@ -28,13 +28,21 @@ type Options struct {
 	replays *kerberos.Replays // one for all listeners, or a login at one could be replayed at another
 }
 
+// Shared returns options whose doors have their memory of logins in common, also if they come from several calls of New and Add.
+func (o Options) Shared() Options {
+	if o.replays == nil {
+		o.replays = new(kerberos.Replays)
+	}
+	return o
+}
+
 // Doors has the door of each secured listener, by its name.
 type Doors map[string]*Door
 
 // New reads the certificates and logins of all listeners. A setting that it cannot honour is an error.
 func New(o Options) (Doors, error) {
 	doors := make(Doors)
-	o.replays = new(kerberos.Replays)
+	o = o.Shared()
 	for _, l := range append(o.Listeners.Controller, o.Listeners.Bound...) {
 		if !l.HasTLS() && !l.HasSASL() {
 			continue

@@ -1,9 +1,12 @@
 package metrics
 
 import (
+	"maps"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/broker/door"
 )
 
 // clientFamilies are about connections, requests and logins.
@@ -37,7 +40,11 @@ func clientFamilies() []family {
 			}},
 		{isCounter, "failed_logins_total", "Failed TLS handshakes, and refused passwords or tokens of SASL users, also over HTTP.", listener,
 			func(s *snapshot, out series) {
-				for name, d := range s.Doors {
+				doors := make(door.Doors)
+				if maps.Copy(doors, s.Doors); s.AddedDoors != nil {
+					maps.Copy(doors, s.AddedDoors())
+				}
+				for name, d := range doors {
 					out.add(d.FailedLogins(), name)
 				}
 			}},

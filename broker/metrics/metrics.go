@@ -36,6 +36,7 @@ type Collector struct {
 	Server     *server.Server
 	Controller *controller.Controller
 	Doors      door.Doors
+	AddedDoors func() door.Doors // of listeners that were opened after the start; it can be nil
 	// NoRoom returns how many brokers lack the room for a balance or a drain. Only the active controller knows them. It can be nil.
 	NoRoom func() int64
 	// Expiries returns when the certificates of the node expire, by the name of their listener.

@@ -84,6 +84,7 @@ type Server struct {
 	http            *httpServer    // nil without Options.Web
 	working         sync.WaitGroup // all goroutines of the server
 	stopped         chan struct{}
+	changed         sync.Map // by name, a changedListener
 
 	mu     sync.Mutex
 	limits connectionLimits
@@ -178,7 +179,7 @@ func (s *Server) accept(nc net.Conn, listener string, loopback bool) {
 	if page, isPage := nc.(*pageConn); isPage {
 		c.identity.Principal, c.identity.Page = page.principal, true
 	} else {
-		c.door = s.opts.Doors[listener]
+		c.door = s.stateOf(listener).door
 	}
 	if s.opts.Container {
 		c.local = hostFor(c.host, c.local, networks(), defaultGateway())
@@ -265,6 +266,8 @@ func (s *Server) admit(c *conn) (replaced *conn, err error) {
 	switch {
 	case s.ending:
 		return nil, errStopping
+	case s.outlivesListener(c):
+		return nil, errListenerRemoved
 	case open.total >= s.limits.max && !s.forBrokers(c.nc, c.listener):
 		return nil, fmt.Errorf("max.connections=%d reached", s.limits.max)
 	case open.perIP[c.host] >= limit:

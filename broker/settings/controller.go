@@ -22,7 +22,7 @@ func StartController(ctx context.Context, s store.Store, v config.Values, cluste
 }
 
 // StartNodeController is StartController for a running node. checkTLS, which can be nil, gets the node's next configuration before a change is
-// accepted, if this has dynamic keys for TLS. As in Kafka, only the node itself can check them: it has the files.
+// accepted, if this has dynamic keys for TLS or listeners. As in Kafka, only the node itself can check them: it has the files.
 func StartNodeController(ctx context.Context, s store.Store, v config.Values, clusterID string, cluster *controller.ClusterOptions,
 	checkTLS func(config.Values) error, logger *slog.Logger) (*controller.Controller, error) {
 	firstUsers, err := v.FirstUsers()
@@ -36,7 +36,7 @@ func StartNodeController(ctx context.Context, s store.Store, v config.Values, cl
 		if err := validate(r, configs); err != nil || checkTLS == nil || r.Type != metadata.ResourceBroker || r.Name != strconv.Itoa(int(NodeID(v))) {
 			return err
 		}
-		if !hasTLSKey(configs) && !hasTLSKey(c.Image().BrokerConfigs(r.Name)) {
+		if !needsOwnCheck(configs) && !needsOwnCheck(c.Image().BrokerConfigs(r.Name)) {
 			return nil
 		}
 		return checkTLS(v.With(configs, c.Image().BrokerConfigs("")))
@@ -99,9 +99,9 @@ func chosen(v config.Values) func(topic string) (factor, minInsync bool) {
 	}
 }
 
-func hasTLSKey(configs map[string]string) bool {
+func needsOwnCheck(configs map[string]string) bool {
 	for key := range configs {
-		if strings.HasPrefix(key, "ssl.") || strings.Contains(key, ".ssl.") {
+		if strings.HasPrefix(key, "ssl.") || strings.HasPrefix(key, "listener") {
 			return true
 		}
 	}

@@ -67,7 +67,7 @@ const consoleUser = "User:console"
 type access struct {
 	login      *Login // nil if the user has set no password
 	wrong      *wrongPasswords
-	listeners  map[string]Listener
+	listener   func(name string) Listener
 	hosts      []string
 	authorizer bool
 	now        func() time.Time
@@ -76,7 +76,7 @@ type access struct {
 
 func newAccess(o Options) *access {
 	a := &access{
-		login: o.Login, listeners: o.Listeners, hosts: o.Hosts, authorizer: o.Rights != nil, now: o.Now,
+		login: o.Login, listener: o.listener, hosts: o.Hosts, authorizer: o.Rights != nil, now: o.Now,
 		logins: sync.OnceValue(func() *logins { return newLogins(o.Now, o.Warn) }),
 	}
 	if o.Login != nil {
@@ -108,7 +108,7 @@ func (a *access) protect(h http.Handler) http.Handler {
 // identify returns the visitor. If there is none, it writes a response with the reason.
 func (a *access) identify(w http.ResponseWriter, r *http.Request) (who sasl.Login, ok bool) {
 	c := connectionOf(r.Context())
-	l := a.listeners[c.Listener]
+	l := a.listener(c.Listener)
 	// A browser always sends this header with TLS. Other programs can use any name in the broker's certificate, such as that of a load balancer.
 	isProgram := l.Authenticates() && c.Encrypted && r.Header.Get("Sec-Fetch-Site") == ""
 	switch {

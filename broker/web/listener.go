@@ -15,6 +15,15 @@ type Listener struct {
 // Authenticates reports whether the clients of the listener prove who they are.
 func (l Listener) Authenticates() bool { return l.Certificates || l.Users != nil }
 
+func (o Options) listener(name string) Listener {
+	if o.Added != nil {
+		if l, ok := o.Added(name); ok {
+			return l
+		}
+	}
+	return o.Listeners[name]
+}
+
 // Connection is what a client has proved before its first HTTP request.
 type Connection struct {
 	Listener  string

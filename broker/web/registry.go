@@ -77,7 +77,7 @@ func (a *access) serveRegistry(h http.Handler, w http.ResponseWriter, r *http.Re
 // identifyClient is like identify, for the registry.
 func (a *access) identifyClient(w http.ResponseWriter, r *http.Request) (who sasl.Login, ok bool) {
 	c := connectionOf(r.Context())
-	l := a.listeners[c.Listener]
+	l := a.listener(c.Listener)
 	switch browser := fromBrowser(r); {
 	case browser && !a.knows(r.Host):
 		plain(w, http.StatusForbidden, foreignHost)

@@ -34,7 +34,7 @@ func (s *stay) ended() bool {
 // withStay returns the context of a request that `identify` has admitted. Its password was right once, so a further check is no guess.
 func (a *access) withStay(r *http.Request, who sasl.Login) context.Context {
 	c, s := connectionOf(r.Context()), &stay{now: a.now}
-	l := a.listeners[c.Listener]
+	l := a.listener(c.Listener)
 	switch user, password, hasPassword := r.BasicAuth(); {
 	case c.Session != nil:
 		s.holds = func() bool { return c.Session(a.now()) == nil }

@@ -40,10 +40,12 @@ type Options struct {
 
 	// The remaining fields are only for NewHandler, and only with security.
 	Listeners map[string]Listener // by name; PLAINTEXT listeners can be missing
-	Hosts     []string            // the host names in advertised.listeners
-	Rights    Rights              // nil without an authorizer
-	Now       func() time.Time
-	Warn      func(message string, args ...any) // like Login.Warn
+	// Added returns a listener that was opened after the start. It replaces one in Listeners. It can be nil.
+	Added  func(name string) (Listener, bool)
+	Hosts  []string // the host names in advertised.listeners
+	Rights Rights   // nil without an authorizer
+	Now    func() time.Time
+	Warn   func(message string, args ...any) // like Login.Warn
 }
 
 // Rights decides what the visitor of a request may do.
@@ -63,7 +65,7 @@ func NewHandler(o Options) http.Handler {
 	access := newAccess(o)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
-		if access.isLocal(r) || o.Login != nil || o.Listeners[connectionOf(r.Context()).Listener].Authenticates() {
+		if access.isLocal(r) || o.Login != nil || o.listener(connectionOf(r.Context()).Listener).Authenticates() {
 			http.Redirect(w, r, consolePath, http.StatusFound)
 			return
 		}
@@ -73,7 +75,7 @@ func NewHandler(o Options) http.Handler {
 	mux.Handle("GET /metrics", access.protect(metricsHandler(o.Metrics, o.Rights)))
 	mux.Handle(consolePath, access.protect(http.StripPrefix(strings.TrimSuffix(consolePath, "/"), o.Console)))
 	return AddHealth(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if c := connectionOf(r.Context()); o.Listeners[c.Listener].TLS && !c.Encrypted {
+		if c := connectionOf(r.Context()); o.listener(c.Listener).TLS && !c.Encrypted {
 			plain(w, http.StatusBadRequest, "This port of a Kafka broker (Blumfeld) has TLS. Write https:// instead of http://.\n")
 			return
 		}

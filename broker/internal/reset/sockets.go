@@ -16,6 +16,7 @@ type bound struct {
 	arrivals  []chan arrival // for each socket
 	paused    chan struct{}  // closed when the present node must take no more connections
 	close     func()
+	closed    chan struct{}
 	accepting sync.WaitGroup
 }
 
@@ -27,6 +28,13 @@ type arrival struct {
 // Bind is server.Bind, but gives each node the sockets of the first.
 func (s *Series) Bind(n network.Network, configured config.Listener) (*server.Listener, error) {
 	b := s.sockets[configured]
+	if b != nil {
+		select {
+		case <-b.closed: // by a dynamic setting, which the reset has deleted
+			b = nil
+		default:
+		}
+	}
 	if b == nil || b.paused != nil {
 		l, err := server.Bind(n, configured)
 		if err != nil || !s.enabled || b != nil {
@@ -58,7 +66,8 @@ func (s *Series) Pause() {
 }
 
 func keep(l *server.Listener) *bound {
-	b, closed := &bound{Listener: l}, make(chan struct{})
+	closed := make(chan struct{})
+	b := &bound{Listener: l, closed: closed}
 	b.close = sync.OnceFunc(func() {
 		close(closed)
 		l.Close()

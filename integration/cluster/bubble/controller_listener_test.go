@@ -93,7 +93,7 @@ func TestAdminAtController(t *testing.T) {
 				if err := setNodeConfig(t, to, 99, "max.connections", "1234"); err != kerr.BrokerIDNotRegistered {
 					t.Errorf("a setting of an unknown node: %v", err)
 				}
-				for key, value := range map[string]string{"cordoned.log.dirs": dataDir, "max.connections": "0", "node.id": "7"} {
+				for key, value := range map[string]string{"listeners": "PLAINTEXT://:1", "max.connections": "0", "node.id": "7"} {
 					if err := setNodeConfig(t, to, 1, key, value); err != kerr.InvalidRequest {
 						t.Errorf("%s=%s for another node: %v", key, value, err)
 					}
