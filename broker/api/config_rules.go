@@ -5,6 +5,8 @@ import (
 	"errors"
 	"strconv"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"blumfeld/broker/config"
 	"blumfeld/controller/metadata"
 )
@@ -24,7 +26,11 @@ func ConfigRules(values config.Values, nodeID int32, image func() *metadata.Imag
 		switch r.Type {
 		case metadata.ResourceBroker:
 			if id, err := strconv.ParseInt(r.Name, 10, 32); err == nil && int32(id) != nodeID {
-				return cmp.Or(EffectiveConfig(values, int32(id), image()).ValidateForOtherNode(configs), checkTierDefaults(values, int32(id), image(), true, configs))
+				other := EffectiveConfig(values, int32(id), image())
+				if other.CordonsMore(configs) {
+					return refusal(kerr.InvalidConfig, "When updating cordoned.log.dirs via controllers, the new value must be a subset of the current configuration value.")
+				}
+				return cmp.Or(other.ValidateForOtherNode(configs), checkTierDefaults(values, int32(id), image(), true, configs))
 			}
 			return cmp.Or(effective.ValidateBrokerDynamic(r.Name != "", configs), checkTierDefaults(values, nodeID, image(), r.Name != "", configs))
 		case metadata.ResourceGroup:

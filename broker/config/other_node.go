@@ -15,13 +15,21 @@ func (v Values) ValidateForOtherNode(proposed map[string]string) error {
 			continue
 		}
 		old, had := v.broker[key]
-		if value, has := proposed[key]; had != has || value != old {
+		if value, has := proposed[key]; (had != has || value != old) && key != CordonedLogDirs.Name() { // see CordonsMore
 			return errorf("%.255s can only be changed at the broker itself, because it must fit the broker's properties: use --bootstrap-server", key)
 		}
 		delete(before, key)
 		delete(after, key)
 	}
 	return v.With(before, v.cluster).ValidateBrokerDynamic(true, after)
+}
+
+// CordonsMore reports whether the proposed settings of a broker cordon a directory that its dynamic ones do not. Only the broker knows its
+// directories, but a controller must be able to lift the cordon of a stopped one.
+func (v Values) CordonsMore(proposed map[string]string) bool {
+	of := func(settings map[string]string) []string { return CordonedLogDirs.Of(Values{broker: settings}) }
+	old := of(v.broker)
+	return slices.ContainsFunc(of(proposed), func(dir string) bool { return !slices.Contains(old, dir) })
 }
 
 // needsOwnProperties reports whether a key is about the directories, listeners or logins of one node. A node keeps its stores of TLS if it
