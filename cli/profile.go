@@ -98,7 +98,8 @@ func (p profiles) show(name, current string) shownProfile {
 		return shownProfile{Name: name, Current: name == current, File: path}
 	}
 	module, _ := jaas.ParseModule(file["sasl.jaas.config"])
-	return shownProfile{name, name == current, file["bootstrap.servers"], cmp.Or(file["security.protocol"], "PLAINTEXT"), module.Options["username"], path}
+	user := cmp.Or(module.Options["username"], module.Options["principal"])
+	return shownProfile{name, name == current, file["bootstrap.servers"], cmp.Or(file["security.protocol"], "PLAINTEXT"), user, path}
 }
 
 func (p profiles) list() *cobra.Command {

@@ -113,6 +113,9 @@ func (n *newProfile) gather() (config.Properties, error) {
 			}
 		}
 	}
+	if err := clientfile.AnchorKerberos(p); err != nil {
+		return nil, err
+	}
 	if err := clientfile.CopyTrust(p, config.Properties{config.SSLTruststoreLocation.Name(): n.ca}); err != nil {
 		return nil, fmt.Errorf("--ca %s: %w", n.ca, err)
 	}
@@ -141,7 +144,7 @@ func (n *newProfile) checkFlags() (err error) {
 	case n.flags.Changed("mechanism") && n.user == "":
 		return errors.New("--mechanism needs --user")
 	case !slices.Contains([]string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}, n.mechanism):
-		return errors.New("--mechanism must be SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN; OAuth needs --command-config")
+		return errors.New("--mechanism must be SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN; OAuth and Kerberos need --command-config")
 	case n.ca != "" && n.flags.Changed("tls") && !n.tls:
 		return errors.New("--ca needs TLS")
 	}

@@ -22,6 +22,7 @@ var allowed = map[string][]string{
 	"cli":                         {"internal/mirror/mirrorcmd", "internal/doctor/doctorcmd", "broker", "broker/config", "broker/config/provider", "broker/join", "cli/access", "cli/call", "cli/cluster", "cli/container", "cli/group", "cli/internal/clientfile", "internal/fault/faultcmd", "cli/kafkatools", "cli/records", "cli/schemas", "cli/secure", "cli/terminal", "cli/topic", "controller/etcd", "controller/etcd/remote", "controller/store", "internal/lib/units", "internal/version", "logstore/vfs", "security/jaas", "internal/lib/textfile", "internal/lib/escape"}, // cli opens the store for the broker. A temporary broker never syncs its files
 	"cli/container":               {"broker/config", "broker/kafkadir", "security/certs", "security/jaas", "security/sasl", "internal/lib/textfile"},                                                                                                                                                                                                                                                                                                                                                                                                                                  // kafkadir reads the node id of existing data
 	"broker":                      {"internal/mirror/acls", "broker/share", "internal/mirror/schemas", "internal/mirror/manager", "internal/mirror/offsets", "internal/mirror", "internal/mirror/copier", "internal/mirror/source", "internal/tier/snapshots", "internal/bucket", "internal/bucket/folder", "internal/bucket/s3", "internal/tier/uploader", "internal/tier/reader", "broker/internal/listeners", "security/certs", "broker/internal/reset", "internal/fault", "internal/fault/injector", "broker/internal/rollback", "broker/api", "broker/cluster", "broker/config", "broker/console", "broker/coordinators", "broker/door", "broker/fetcher", "broker/health", "broker/internal/pace", "broker/internal/logrepair", "broker/internal/selfcheck", "broker/internal/strays", "broker/inventory", "broker/join", "broker/logdirs", "broker/metrics", "broker/network", "broker/peer", "broker/registry", "broker/repair", "broker/replica", "broker/search", "broker/server", "broker/settings", "broker/throttle", "broker/trace", "broker/web", "controller", "controller/metadata", "controller/store", "internal/kafka/rpc", "internal/status", "logstore", "logstore/vfs", "protocol", "schema/registry", "security/acl", "security/quota", "internal/tier/identity"},
+	"compat/kerberos":             {"compat/broker", "compat/kafka", "compat/report", "integration/process"},
 	"compat/security":             {"compat/broker", "compat/kafka", "compat/report", "integration/process"},
 	"cli/secure":                  {"broker", "broker/config", "broker/logdirs", "controller/metadata", "controller/store", "internal/lib/atomicfile", "logstore/vfs", "security/certs", "security/jaas", "security/sasl", "internal/lib/textfile"}, // --secure configures the package broker, for cli and kafkatest. It replaces an earlier user admin in the store
 	"cli/access":                  {"admin", "cli/call", "cli/internal/clientfile", "cli/terminal", "internal/lib/units", "security/acl"},
@@ -131,8 +132,8 @@ var allowed = map[string][]string{
 	"broker/balance": {"admin/placement", "broker/config", "broker/peer", "controller", "controller/metadata"},
 
 	// The commands for a cluster are clients. They import no part of a broker, except the reader of properties.
-	"cli/call":              {"admin", "broker/config", "broker/config/provider", "broker/peer", "cli/internal/clientfile", "cli/terminal", "internal/kafka/clientconfig", "internal/mirror/source", "internal/status", "internal/status/survey", "security/certs", "security/jaas", "security/login"}, // peer logs in on a connection that then speaks HTTP
-	"cli/schemas":           {"admin", "broker/config", "cli/call", "cli/terminal", "internal/lib/textfile", "schema", "schema/codec", "schema/registry"},                                                                                                                                              // registry has the error codes and the names of subjects
+	"cli/call":              {"internal/kerberos", "admin", "broker/config", "broker/config/provider", "broker/peer", "cli/internal/clientfile", "cli/terminal", "internal/kafka/clientconfig", "internal/mirror/source", "internal/status", "internal/status/survey", "security/certs", "security/jaas", "security/login"}, // peer logs in on a connection that then speaks HTTP
+	"cli/schemas":           {"admin", "broker/config", "cli/call", "cli/terminal", "internal/lib/textfile", "schema", "schema/codec", "schema/registry"},                                                                                                                                                                   // registry has the error codes and the names of subjects
 	"internal/lib/textfile": {},
 	"internal/lib/escape":   {},
 	"cli/terminal":          {"internal/lib/textfile", "internal/lib/escape"},
@@ -179,8 +180,9 @@ var allowed = map[string][]string{
 	"internal/lib/atomicfile":    {},
 	"internal/kafka/listoffsets": {},
 
-	"internal/kerberos":       {"internal/lib/javaregexp", "internal/lib/textfile", "security/jaas", "security/sasl"},
-	"internal/lib/javaregexp": {},
+	"internal/kerberos":              {"internal/lib/javaregexp", "internal/lib/textfile", "security/jaas", "security/sasl"},
+	"internal/kerberos/kerberostest": {},
+	"internal/lib/javaregexp":        {},
 
 	// security has the rules and formats that brokers and commands share. Its packages know neither.
 	"security/acl":       {},
@@ -328,7 +330,8 @@ var allowedInTests = map[string][]string{
 
 	"internal/bucket/s3":     {"integration/memnet"},
 	"internal/mirror/fence":  {"internal/kafka/wire"},
-	"internal/mirror/source": {"integration/memnet"},
+	"internal/mirror/source": {"integration/memnet", "internal/kerberos/kerberostest"},
+	"internal/kerberos":      {"internal/kerberos/kerberostest"},
 	"compat/tier":            {"compat/broker", "integration/namespace", "integration/process", "integration/rawclient", "internal/bucket/s3", "protocol/batch"},
 
 	"broker/balance": {"controller/liveness", "controller/store"},
@@ -338,7 +341,7 @@ var allowedInTests = map[string][]string{
 
 	"cli":                  {"integration/script"},                                                                                                                                    // a test holds docs/reference/commands.md
 	"broker":               {"broker/kafkadir", "broker/share", "integration/memnet", "integration/process", "integration/rawclient", "protocol", "protocol/batch", "security/certs"}, // process.FreePort finds ports for brokers that fail to start
-	"broker/door":          {"security/jaas"},
+	"broker/door":          {"internal/kerberos/kerberostest", "security/login", "security/jaas"},
 	"broker/cluster":       {"controller/store/storetest", "integration/process"},
 	"broker/server":        {"integration/memnet", "integration/rawclient", "logstore", "logstore/vfs"},
 	"broker/share/service": {"broker/markers", "controller/store", "controller/txn", "integration/rawclient"},
@@ -381,7 +384,7 @@ var allowedInTests = map[string][]string{
 	"broker/config":  {"integration/script"}, // a test holds docs/reference/properties.md
 	"broker/metrics": {"integration/script"}, // a test holds docs/reference/metrics.md
 
-	"integration/cluster/bubble": {"security/sasl", "internal/mirror/fence", "internal/mirror/source", "security/acl", "internal/mirror", "admin", "broker/api", "cli", "cli/call", "cli/terminal", "internal/fault", "broker/health", "broker/join", "broker/peer", "controller/metadata", "integration/members", "integration/rawclient", "internal/lib/atomicfile", "internal/kafka/rpc", "broker/replica", "internal/kafka/listoffsets", "internal/tier", "internal/status", "internal/status/survey", "internal/version", "protocol", "protocol/batch", "security/certs"},
+	"integration/cluster/bubble": {"internal/kerberos/kerberostest", "security/jaas", "security/sasl", "internal/mirror/fence", "internal/mirror/source", "security/acl", "internal/mirror", "admin", "broker/api", "cli", "cli/call", "cli/terminal", "internal/fault", "broker/health", "broker/join", "broker/peer", "controller/metadata", "integration/members", "integration/rawclient", "internal/lib/atomicfile", "internal/kafka/rpc", "broker/replica", "internal/kafka/listoffsets", "internal/tier", "internal/status", "internal/status/survey", "internal/version", "protocol", "protocol/batch", "security/certs"},
 	"integration/secure":         {"broker/console", "integration/cluster", "integration/cluster/bubble", "integration/rawclient", "protocol", "security/certs"},
 	"integration/commands":       {"admin", "cli", "cli/call", "cli/kafkatools", "cli/terminal", "integration/cluster", "integration/cluster/bubble", "integration/kafkatest", "integration/process", "internal/doctor", "internal/doctor/examine", "internal/status", "logstore/vfs", "protocol/batch", "security/certs"}, // a hanging transaction needs a batch that no client would send
 

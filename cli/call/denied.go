@@ -7,6 +7,8 @@ import (
 	"net"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/internal/kerberos"
 )
 
 // IsDenied reports whether TLS, the login or a lack of rights has caused an error. Another attempt would fail too.
@@ -19,8 +21,11 @@ func remedyForDenial(err error) string {
 	_, unknownIssuer := errors.AsType[x509.UnknownAuthorityError](err)
 	_, invalid := errors.AsType[x509.CertificateInvalidError](err)
 	_, noTLS := errors.AsType[tls.RecordHeaderError](err)
+	_, noTicket := errors.AsType[kerberos.Error](err)
 	op, _ := errors.AsType[*net.OpError](err)
 	switch {
+	case noTicket:
+		return "Check the principal and the keytab in sasl.jaas.config, and the KDCs in krb5.conf. kinit and kvno try the same steps."
 	case wrongName:
 		return "Use a name that the certificate has, in -b and in the broker's advertised.listeners."
 	case invalid:
@@ -35,7 +40,7 @@ func remedyForDenial(err error) string {
 	code, _ := errors.AsType[*kerr.Error](err)
 	switch code {
 	case kerr.SaslAuthenticationFailed:
-		return "Check the user and the password in sasl.jaas.config, and that the user has a password for this sasl.mechanism."
+		return "Check the user and the password in sasl.jaas.config, and that the user has a password for this sasl.mechanism. The broker's log has the cause."
 	case kerr.UnsupportedSaslMechanism:
 		return "Set sasl.mechanism to one of the listener's sasl.enabled.mechanisms."
 	case kerr.IllegalSaslState:

@@ -27,6 +27,8 @@ type Acceptor struct {
 }
 
 // Acceptor checks that the keytab has the principal. `rules` is sasl.kerberos.principal.to.local.rules.
+//
+// Deviation: Kafka also logs in at the KDC, and does not start without it.
 func (m Module) Acceptor(rules []string, replays *Replays) (_ *Acceptor, err error) {
 	if m.keytab == nil {
 		return nil, errors.New(`the JAAS module of a listener needs useKeyTab=true, keyTab="FILE" and principal="SERVICE/HOST@REALM"`)
@@ -74,6 +76,10 @@ type accepted struct {
 	proof     []byte // of this broker's identity; nil unless the client has asked for it
 }
 
+// accept checks the first message.
+//
+// Deviation: after a replay or an early ticket, Kafka closes the connection so that the client tries again. Here no honest login counts as a
+// replay, and another attempt does not mend a clock.
 func (a *Acceptor) accept(token []byte, now time.Time) (*accepted, error) {
 	var request messages.APReq
 	if message, ok := unframe(requestToken, token); !ok || !parse(request.Unmarshal, message) {

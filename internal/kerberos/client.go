@@ -1,6 +1,7 @@
 package kerberos
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -23,9 +24,9 @@ import (
 )
 
 const (
-	// doubtTime is the least age at which a ticket is replaced because a login with it has not succeeded.
-	doubtTime = 2 * time.Second
-	maxHosts  = 1024
+	// askPause is the least time between two attempts to get the ticket for a host.
+	askPause = 2 * time.Second
+	maxHosts = 1024
 )
 
 // Client is the mechanism for franz-go. It gets a ticket when a login needs one, so it has no goroutine.
@@ -38,15 +39,17 @@ type Client struct {
 	resolver resolver // nil: the system's
 
 	mu      sync.Mutex
-	tickets map[string]*held // by the host
-	goodKDC string           // the address that has answered last
+	tickets map[string]held // by the host
+	goodKDC string          // the address that has answered last
 }
 
 // held is the ticket for one host.
 type held struct {
 	Ticket
-	got time.Time
-	// unproved is true from the start of a login until the broker accepts the ticket. A broker with a new key never does. Client.mu guards it.
+	renew time.Time
+	asked time.Time // the end of the last attempt
+	err   error     // of this attempt
+	// unproved is true from the start of a login until the broker accepts the ticket. A broker with a new key never does.
 	unproved bool
 }
 
@@ -59,7 +62,8 @@ func (c *Client) Authenticate(ctx context.Context, address string) (kgosasl.Sess
 	if err != nil {
 		host = address
 	}
-	t, err := c.ticket(ctx, strings.ToLower(strings.TrimSuffix(host, ".")))
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	t, err := c.ticket(ctx, host)
 	if err != nil {
 		return nil, nil, Error{err}
 	}
@@ -70,7 +74,7 @@ func (c *Client) Authenticate(ctx context.Context, address string) (kgosasl.Sess
 	if err != nil {
 		return nil, nil, Error{err}
 	}
-	return &session{client: c, ticket: t, sent: auth}, frame(requestToken, request), nil
+	return &session{client: c, host: host, key: t.Key, sent: auth}, frame(requestToken, request), nil
 }
 
 // Error is a login that has failed on the client's side. It hides its cause, so that nobody takes a KDC's silence for the broker's.
@@ -79,45 +83,52 @@ type Error struct{ cause error }
 func (e Error) Error() string { return "Kerberos: " + e.cause.Error() }
 
 // ticket replaces a ticket after 80 % of its life. While the KDC fails, the old one stays in use.
-func (c *Client) ticket(ctx context.Context, host string) (*held, error) {
+func (c *Client) ticket(ctx context.Context, host string) (Ticket, error) {
 	now := time.Now()
 	c.mu.Lock()
-	old := c.tickets[host]
-	valid := old != nil && now.Before(old.Ends)
-	fresh := valid && now.Sub(old.got) < old.Ends.Sub(old.got)/5*4 && (!old.unproved || now.Sub(old.got) < doubtTime)
-	if valid {
-		old.unproved = true
-	}
+	h := c.tickets[host]
 	c.mu.Unlock()
-	if fresh {
-		return old, nil
+	valid := now.Before(h.Ends)
+	if due := !valid || h.unproved || now.After(h.renew); due && now.Sub(h.asked) >= askPause {
+		limit := time.Minute
+		if valid { // leave time for the login
+			limit = kdcTime * 3 / 2
+		}
+		limited, cancel := context.WithTimeout(ctx, limit)
+		t, err := c.fetch(limited, host)
+		if cancel(); ctx.Err() != nil {
+			return Ticket{}, cmp.Or(err, ctx.Err())
+		}
+		h = c.update(host, func(h *held) {
+			if h.asked, h.err = time.Now(), err; err == nil {
+				h.Ticket, h.renew = t, now.Add(t.Ends.Sub(now)/5*4)
+			}
+		})
 	}
-	if valid { // leave time for the login
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, kdcTime*3/2)
-		defer cancel()
+	if !now.Before(h.Ends) && h.err != nil {
+		return Ticket{}, h.err
 	}
-	t, err := c.fetch(ctx, host)
-	if err != nil && valid {
-		return old, nil
-	} else if err != nil {
-		return nil, err
-	}
-	next := &held{Ticket: t, got: now, unproved: true}
+	c.update(host, func(h *held) { h.unproved = true })
+	return h.Ticket, nil
+}
+
+func (c *Client) update(host string, change func(*held)) held {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.tickets == nil || len(c.tickets) >= maxHosts {
-		c.tickets = make(map[string]*held)
+	h := c.tickets[host]
+	if c.tickets == nil || len(c.tickets) > maxHosts {
+		c.tickets = make(map[string]held)
 	}
-	c.tickets[host] = next
-	return next, nil
+	change(&h)
+	c.tickets[host] = h
+	return h
 }
 
 // present returns an AP-REQ, which has the ticket and the proof that the sender knows its key.
 func (t Ticket) present(sum types.Checksum, usage uint32, options ...int) (_ []byte, auth types.Authenticator, err error) {
 	request := messages.APReq{PVNO: iana.PVNO, MsgType: msgtype.KRB_AP_REQ, APOptions: types.NewKrbFlags()}
 	types.SetFlags(&request.APOptions, options)
-	if !parse(request.Ticket.Unmarshal, t.Bytes) {
+	if !parse(request.Ticket.Unmarshal, t.Bytes) || !t.Key.usable() {
 		return nil, auth, errors.New("the ticket is damaged")
 	}
 	if auth, err = types.NewAuthenticator(t.Client.Realm, t.Client.wire()); err != nil {
@@ -138,7 +149,8 @@ func (t Ticket) present(sum types.Checksum, usage uint32, options ...int) (_ []b
 // session is one login of a Client.
 type session struct {
 	client  *Client
-	ticket  *held
+	host    string
+	key     Key // of the ticket
 	sent    types.Authenticator
 	wrapper *wrapper // nil until the broker has proved its identity
 }
@@ -160,14 +172,12 @@ func (s *session) checkProof(token []byte) error {
 	var reply messages.APRep
 	var proof messages.EncAPRepPart
 	message, ok := unframe(replyToken, token)
-	if !ok || !parse(reply.Unmarshal, message) || !s.ticket.Key.open(reply.EncPart.Cipher, keyusage.AP_REP_ENCPART, proof.Unmarshal) ||
+	if !ok || !parse(reply.Unmarshal, message) || !s.key.open(reply.EncPart.Cipher, keyusage.AP_REP_ENCPART, proof.Unmarshal) ||
 		proof.CTime.Unix() != s.sent.CTime.Unix() || proof.Cusec != s.sent.Cusec {
 		return errors.New("the broker has not proved its identity")
 	}
-	s.client.mu.Lock()
-	s.ticket.unproved = false
-	s.client.mu.Unlock()
-	s.wrapper = &wrapper{key: s.ticket.Key, sequence: uint32(s.sent.SeqNumber)}
+	s.client.update(s.host, func(h *held) { h.unproved = false })
+	s.wrapper = &wrapper{key: s.key, sequence: uint32(s.sent.SeqNumber)}
 	if proof.Subkey.KeyType != 0 {
 		s.wrapper.key, s.wrapper.flags = keyOf(proof.Subkey), withAcceptorKey
 	}

@@ -34,18 +34,17 @@ func ReadConf(java jaas.Java) (Conf, error) {
 	if realm, kdcs := java["java.security.krb5.realm"], java["java.security.krb5.kdc"]; realm != "" && kdcs != "" {
 		c["libdefaults default_realm"], c["realms "+realm+" kdc"] = []string{realm}, strings.Split(kdcs, ":")
 	}
-	paths := java[jaas.KerberosProperty]
-	if paths == "" {
-		paths = "/etc/krb5.conf"
-		if _, err := os.Stat(paths); errors.Is(err, fs.ErrNotExist) {
-			return c, nil
+	named, files := java[jaas.KerberosProperty], 0
+	for _, path := range filepath.SplitList(cmp.Or(named, "/etc/krb5.conf")) {
+		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+			continue
 		}
-	}
-	files := 0
-	for _, path := range filepath.SplitList(paths) {
 		if err := c.read(path, &files); err != nil {
 			return nil, fmt.Errorf("krb5.conf: %w", err)
 		}
+	}
+	if named != "" && files == 0 {
+		return nil, fmt.Errorf("KRB5_CONFIG or %s names %s, which does not exist", jaas.KerberosProperty, named)
 	}
 	return c, nil
 }

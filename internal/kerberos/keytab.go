@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/oiweiwei/gokrb5.fork/v9/iana/etypeID"
 	"github.com/oiweiwei/gokrb5.fork/v9/keytab"
 	"github.com/oiweiwei/gokrb5.fork/v9/types"
 
@@ -26,6 +27,17 @@ func keyOf(k types.EncryptionKey) Key { return Key{Type: k.KeyType, Value: k.Key
 
 func (k Key) wire() types.EncryptionKey {
 	return types.EncryptionKey{KeyType: k.Type, KeyValue: k.Value}
+}
+
+// usable reports whether gokrb5 can encrypt with a key that another machine has sent.
+func (k Key) usable() bool {
+	switch k.Type {
+	case etypeID.AES128_CTS_HMAC_SHA1_96, etypeID.AES128_CTS_HMAC_SHA256_128, etypeID.RC4_HMAC:
+		return len(k.Value) == 16
+	case etypeID.AES256_CTS_HMAC_SHA1_96, etypeID.AES256_CTS_HMAC_SHA384_192:
+		return len(k.Value) == 32
+	}
+	return false
 }
 
 // keytabFile has the keys of one principal.

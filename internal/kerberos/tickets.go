@@ -78,7 +78,7 @@ func (c *Client) logIn(ctx context.Context, id Identity) (Ticket, error) {
 		return Ticket{}, fmt.Errorf("the ticket of %.200q has expired at %s; a keytab would not", id.Name, t.Ends.UTC().Format(time.RFC3339))
 	}
 	keyFor := func(keyType int32) int {
-		return slices.IndexFunc(id.Keys, func(k Key) bool { return k.Type == keyType })
+		return slices.IndexFunc(id.Keys, func(k Key) bool { return k.Type == keyType && k.usable() })
 	}
 	keyTypes := slices.DeleteFunc(id.Conf.keyTypes("default_tkt_enctypes"), func(t int32) bool { return keyFor(t) < 0 })
 	if len(keyTypes) == 0 {
@@ -152,7 +152,12 @@ func (c *Client) serviceTicket(ctx context.Context, id Identity, t Ticket, host 
 		if target != "" {
 			service = grantor(target, realm)
 		}
-		if t, err = c.exchange(ctx, id, t, service); err != nil {
+		granting := t
+		t, err = c.exchange(ctx, id, granting, service, flags.Canonicalize)
+		if r, ok := errors.AsType[refusal](err); ok && r.ErrorCode == errorcode.KDC_ERR_BADOPTION { // a KDC without referrals
+			t, err = c.exchange(ctx, id, granting, service)
+		}
+		if err != nil {
 			return Ticket{}, err
 		}
 		if _, further := t.Service.grants(); !further {
@@ -163,9 +168,12 @@ func (c *Client) serviceTicket(ctx context.Context, id Identity, t Ticket, host 
 }
 
 // exchange gets a ticket with a ticket-granting ticket (RFC 4120, section 3.3).
-func (c *Client) exchange(ctx context.Context, id Identity, granting Ticket, service Name) (Ticket, error) {
+func (c *Client) exchange(ctx context.Context, id Identity, granting Ticket, service Name, options ...int) (Ticket, error) {
+	if !granting.Key.usable() {
+		return Ticket{}, fmt.Errorf("the ticket-granting ticket has a key for %s, but needs AES", keyTypeName(granting.Key.Type))
+	}
 	request := messages.TGSReq{KDCReqFields: newRequest(msgtype.KRB_TGS_REQ, service, id.Conf.keyTypes("default_tgs_enctypes"))}
-	types.SetFlag(&request.ReqBody.KDCOptions, flags.Canonicalize)
+	types.SetFlags(&request.ReqBody.KDCOptions, options)
 	answer, err := c.ask(ctx, id, service, func() ([]byte, error) {
 		body, unwritable := request.ReqBody.Marshal()
 		cipher, err := crypto.GetEtype(granting.Key.Type)

@@ -78,8 +78,11 @@ type wrapper struct {
 	sequence uint32
 }
 
+// checkKey refuses the older ciphers, which have tokens of another form.
+//
+// Deviation: Java has them with allow_weak_crypto.
 func (w wrapper) checkKey() error {
-	if !slices.Contains(aes(), w.key.Type) {
+	if !slices.Contains(aes(), w.key.Type) || !w.key.usable() {
 		return fmt.Errorf("the session has a key for %s, but needs AES: allow AES for both principals at the KDC", keyTypeName(w.key.Type))
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"unicode/utf16"
@@ -55,6 +56,28 @@ func SetLogin(p config.Properties, mechanism, user, password string) error {
 	line := fmt.Sprintf("%s required username=%s password=%s;", module, jaas.Quote(user), jaas.Quote(password))
 	// JAAS drops this backslash, which hides the text from the config providers.
 	p["sasl.mechanism"], p[config.SASLJAASConfig.Name()] = mechanism, strings.ReplaceAll(line, "${", `$\{`)
+	return nil
+}
+
+// AnchorKerberos makes the paths in a login with Kerberos absolute, so that it works in each folder. It leaves a line for config providers alone.
+func AnchorKerberos(p config.Properties) error {
+	key := config.SASLJAASConfig.Name()
+	module, _ := jaas.ParseModule(p[key]) // the login reports a wrong line
+	if module.Class != sasl.KerberosModule || strings.Contains(p[key], "${") {
+		return nil
+	}
+	line := module.Class + " required"
+	for _, option := range slices.Sorted(maps.Keys(module.Options)) {
+		value := module.Options[option]
+		if (option == "keyTab" || option == "ticketCache") && value != "" && !strings.Contains(value, ":") {
+			var err error
+			if value, err = filepath.Abs(value); err != nil {
+				return err
+			}
+		}
+		line += " " + option + "=" + jaas.Quote(value)
+	}
+	p[key] = line + ";"
 	return nil
 }
 
