@@ -1,6 +1,6 @@
 // Command kerberos tests both sides of SASL/GSSAPI against MIT's KDC, on loopback. The script `run` has its usage.
 //
-// It owns two realms and their brokers. It must not import the broker's packages.
+// It owns two realms and their brokers. It must not know how a broker does a login.
 package main
 
 import (
