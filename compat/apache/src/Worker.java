@@ -42,6 +42,7 @@ public final class Worker implements TestExecutionListener {
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
         System.setIn(java.io.InputStream.nullInputStream());
         System.setOut(LOG);
+        KeyPool.install();
         Launcher launcher = launcher();
         for (String line; (line = in.readLine()) != null; ) {
             List<String> words = List.of(line.split(" "));
