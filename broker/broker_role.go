@@ -53,7 +53,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	logRepair := n.addLogRepair(deps, live)
 	n.certificates.Apply(live.Apply(n.controller.Image())) // the pages must know which listeners ask for certificates
 	s = n.newServer(deps, func(s *server.Server) http.Handler {
-		return n.pages(s, site, p.set, n.brokerMetrics(p.set, c, brokers), schemas)
+		return n.pages(s, site, p.set, n.brokerMetrics(deps, c, brokers), schemas)
 	})
 
 	// The response to a change of settings waits until the partitions have the image. The settings come first, so they have taken effect by then.

@@ -7,14 +7,15 @@ import (
 	"net/http"
 	"time"
 
+	"blumfeld/broker/api"
 	"blumfeld/broker/config"
 	"blumfeld/broker/coordinators"
 	"blumfeld/broker/metrics"
 	"blumfeld/broker/peer"
-	"blumfeld/broker/replica"
 	"blumfeld/broker/server"
 	"blumfeld/broker/settings"
 	"blumfeld/broker/web"
+	"blumfeld/internal/clientmetrics"
 	"blumfeld/security/certs"
 )
 
@@ -26,11 +27,12 @@ func (n *node) collector(s *server.Server, b *metrics.Broker) *metrics.Collector
 	}
 }
 
-func (n *node) brokerMetrics(set *replica.Set, c *coordinators.Coordinators, others *peer.Brokers) *metrics.Broker {
+func (n *node) brokerMetrics(deps *api.Deps, c *coordinators.Coordinators, others *peer.Brokers) *metrics.Broker {
 	return &metrics.Broker{
-		Set: set, Dirs: n.dirs.All, Groups: c.Groups, Txns: c.Txns, Shares: c.Shares.Leader, ShareStates: c.Shares.Router, Others: others,
+		Set: deps.Partitions, Dirs: n.dirs.All, Groups: c.Groups, Txns: c.Txns, Shares: c.Shares.Leader, ShareStates: c.Shares.Router, Others: others,
 		Facts: n.self.Facts, Mirrors: n.mirrorReport().Conditions, Keeper: n.uploader, Reader: n.reader, HasTier: config.Tier.Of(n.Values) != "",
 		EachPartition: config.MetricsPerPartition.Of(n.Values), MaxGroups: config.MetricsMaxGroups.Of(n.Values),
+		Pushed: func() []clientmetrics.Client { return deps.ClientMetrics.Clients(n.Now()) },
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 	"blumfeld/cli/schemas"
 	"blumfeld/cli/terminal"
 	"blumfeld/cli/topic"
+	"blumfeld/internal/clientmetrics/clientcmd"
 	"blumfeld/internal/doctor/doctorcmd"
 	"blumfeld/internal/fault/faultcmd"
 	"blumfeld/internal/mirror/mirrorcmd"
@@ -83,7 +84,7 @@ func clusterCommands(c *call.Call) []*cobra.Command {
 	commands = append(commands, schemas.Command(c))
 
 	// groups:
-	commands = append(commands, group.Command(c))
+	commands = append(commands, group.Command(c), clientcmd.Command(c))
 
 	// cluster:
 	commands = append(commands, cluster.Command(c), doctorcmd.Command(c), mirrorcmd.Command(c))

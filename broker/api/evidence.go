@@ -12,11 +12,11 @@ import (
 	"blumfeld/security/acl"
 )
 
-// KeepEvidence lets a broker remember what its clients do, and tell the doctor.
+// KeepEvidence lets a broker remember what its clients do, and tell the doctor. Call CollectClientMetrics before.
 func (d *Deps) KeepEvidence() {
 	d.Evidence = &evidence.Ledger{NodeID: d.NodeID, Image: d.Partitions.Image}
 	d.Operations[rpc.ReportEvidence] = evidence.Reporter{
-		Ledger: d.Evidence, Set: d.Partitions, Groups: d.Groups, Now: d.Now,
+		Ledger: d.Evidence, Set: d.Partitions, Groups: d.Groups, Now: d.Now, Pushed: d.ClientMetrics.Report,
 		Caller: func(rights rpc.Rights) acl.Client { return rights.(*Access).client },
 	}.Serve
 }

@@ -129,6 +129,8 @@ func routes() []route {
 		{"POST /delete-offsets", "groups", "delete_offsets", onGroup(acl.Delete), deleteOffsets},
 		{"GET /delete-group", "groups", "delete_group", onGroup(acl.Delete), readDeleteGroup},
 		{"POST /delete-group", "groups", "delete_group", onGroup(acl.Delete), deleteGroup},
+		{"GET /clients", "clients", "clients", anyone, readClients},
+		{"GET /client", "clients", "client", anyone, readClient},
 		{"GET /brokers", "brokers", "brokers", anyone, readBrokers},
 		{"GET /drain", "brokers", "drain", draining, readDrain},
 		{"POST /drain", "brokers", "drain", draining, changeDrain},

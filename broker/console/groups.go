@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"blumfeld/admin"
+	"blumfeld/internal/clientmetrics"
 	"blumfeld/internal/grouphistory"
 	"blumfeld/internal/status/survey"
 	"blumfeld/security/acl"
@@ -14,7 +15,8 @@ import (
 type groupRow struct {
 	*group
 	Hour    *chart
-	History *grouphistory.History // only on the page of the group; the newest event is first
+	History *grouphistory.History           // only on the page of the group; the newest event is first
+	Pushed  map[string]clientmetrics.Client // only there, by member id
 }
 
 func groupRows(groups []*group) []*groupRow {
@@ -58,7 +60,7 @@ func readGroup(ctx context.Context, v *visit) (any, error) {
 	if err := v.addLag(ctx, []*group{g}); err != nil {
 		return nil, err
 	}
-	page := &groupRow{group: g}
+	page := &groupRow{group: g, Pushed: clientmetrics.OfMembers(ctx, v.admin, g)}
 	if page.History, err = survey.GroupHistory(ctx, v.admin, g); err != nil {
 		v.notes = append(v.notes, "The coordinator does not tell the history of this group.")
 	} else if page.History != nil {

@@ -30,7 +30,7 @@ const (
 // nodeFamilies returns the metrics of every node, and brokerFamilies the further ones of a broker.
 func nodeFamilies() []family { return slices.Concat(clientFamilies(), clusterFamilies()) }
 func brokerFamilies() []family {
-	return slices.Concat(partitionFamilies(), dirFamilies(), tierFamilies(), mirrorFamilies(), groupFamilies())
+	return slices.Concat(partitionFamilies(), dirFamilies(), tierFamilies(), mirrorFamilies(), groupFamilies(), pushedFamilies())
 }
 
 func gauge(name, help string, value func(*snapshot) int) family {

@@ -22,6 +22,7 @@ import (
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
+	"blumfeld/internal/clientmetrics"
 	"blumfeld/internal/mirror"
 	"blumfeld/internal/status"
 	"blumfeld/internal/tier/reader"
@@ -59,6 +60,7 @@ type Broker struct {
 	Reader      *reader.Reader
 	Facts       func(sees func(topic string) bool) status.Facts // what the broker knows without a request
 	Mirrors     func(sees func(topic string) bool) []mirror.Condition
+	Pushed      func() []clientmetrics.Client
 
 	HasTier       bool
 	EachPartition bool // false leaves out the series with the label `partition`
@@ -110,6 +112,7 @@ type snapshot struct {
 	open    txn.Open
 	tiered  map[string]tieredTopic
 	mirrors []mirror.Condition
+	pushed  []clientmetrics.Client
 }
 
 func (m Collector) snapshot() *snapshot {
@@ -124,6 +127,9 @@ func (m Collector) snapshot() *snapshot {
 	if m.Broker != nil {
 		s.groups = m.readGroups(ctx, s.image)
 		s.replicas, s.open, s.tiered = m.readReplicas(), m.Txns.Open(), m.readTier(s.image)
+		if m.Pushed != nil {
+			s.pushed = distinct(m.Pushed())
+		}
 		if m.Mirrors != nil {
 			s.mirrors = m.Mirrors(func(string) bool { return true })
 		}

@@ -36,6 +36,8 @@ func TestReference(t *testing.T) {
 		{"Mirrors", mirrorFamilies(), "Only a cluster with a [mirror](../guides/mirrors.md) has them."},
 		{"Groups and transactions", groupFamilies(), "Only the coordinator of a group has its series; see [their limits](../operations/monitoring.md#the-number-of-series). The `type` of a group is\n" +
 			"`classic`, `consumer`, `share` or `streams`. That of an acknowledgement is one of " + code(slices.Sorted(maps.Values(acknowledgementTypes()))) + "."},
+		{"Pushed by clients", pushedFamilies(), "Only the broker to which a client [pushes](../guides/client-metrics.md) has its series. `name` is the client's name of the metric, and `other` has\n" +
+			"its further attributes, as `key=value,key=value`."},
 	} {
 		fmt.Fprintf(&page, "\n## %s\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n", section.title)
 		for _, f := range section.families {

@@ -64,6 +64,9 @@ func onlyVisible(all prometheus.Gatherer, visible func(acl.Resource) bool) prome
 		var r acl.Resource
 		switch l.GetName() {
 		case "topic":
+			if l.GetValue() == "" { // for Prometheus, that is no label
+				return false
+			}
 			r = acl.Topic(l.GetValue())
 		case "group":
 			r = acl.Group(l.GetValue())

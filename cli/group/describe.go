@@ -3,6 +3,7 @@ package group
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"blumfeld/admin"
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
+	"blumfeld/internal/clientmetrics"
 	"blumfeld/internal/grouphistory"
 	"blumfeld/internal/status/survey"
 )
@@ -36,6 +38,8 @@ type member struct {
 	Host       string     `json:"host"`
 	Assigned   assignment `json:"assigned"`
 	Standby    assignment `json:"standby"`
+
+	Pushed *clientmetrics.Client `json:"pushed,omitempty"`
 
 	client string
 }
@@ -90,7 +94,12 @@ func describeCommand(c *call.Call) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			d := describe(g)
+			d, pushed := describe(g), clientmetrics.OfMembers(ctx, a.Client, g)
+			for i, m := range d.Members {
+				if client, ok := pushed[m.ID]; ok {
+					d.Members[i].Pushed = &client
+				}
+			}
 			if d.History, err = survey.GroupHistory(ctx, a.Client, g); err != nil {
 				c.Notef("warning: %v\n", err) // the rest is complete, so the command succeeds
 			}
@@ -102,7 +111,7 @@ func describeCommand(c *call.Call) *cobra.Command {
 func describe(g *admin.Group) description {
 	d := description{summarize(g), g.Coordinator, g.Protocol, g.Assignor, []member{}, []position{}, []position{}, nil, nil}
 	for _, m := range g.Members {
-		d.Members = append(d.Members, member{m.ID, m.ClientID, m.InstanceID, m.Host, newAssignment(m.Assigned), newAssignment(m.Standby), m.Client()})
+		d.Members = append(d.Members, member{m.ID, m.ClientID, m.InstanceID, m.Host, newAssignment(m.Assigned), newAssignment(m.Standby), nil, m.Client()})
 	}
 	for _, c := range g.Commits {
 		d.Partitions = append(d.Partitions, position{c.Topic, c.Partition, terminal.Number(c.Offset), terminal.Number(c.End), terminal.Number(c.Lag()), c.Client})
@@ -181,10 +190,18 @@ func (d *description) printMembers(out *terminal.Terminal) error {
 	if d.Type == admin.StreamsGroup {
 		headers = append(headers, "standby")
 	}
+	columns := len(headers)
+	if slices.ContainsFunc(d.Members, func(m member) bool { return m.Pushed != nil }) {
+		headers = append(headers, "measures")
+	}
 	out.Printf("\n")
 	table := out.Table(headers...)
 	for _, m := range d.Members {
-		table.Row([]any{m.client, m.Host, m.ID, m.Assigned, m.Standby}[:len(headers)]...)
+		measures := ""
+		if m.Pushed != nil {
+			measures = m.Pushed.Summary()
+		}
+		table.Row(append([]any{m.client, m.Host, m.ID, m.Assigned, m.Standby}[:columns], measures)[:len(headers)]...)
 	}
 	return table.Flush()
 }

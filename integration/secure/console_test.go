@@ -57,6 +57,7 @@ func manualClient(s *site) *kgo.Client {
 var statusWithoutRights = map[string]int{
 	"GET /{$}": 200, "GET /topics": 200, "GET /groups": 200, "GET /find": 200, "GET /access": 200, "GET /brokers": 200, "GET /": 404,
 	"GET /create": 200, "POST /create": 200, "GET /search": 200, // the form or the stream has the refusal
+	"GET /clients": 200, "GET /client": 404,
 	"GET /sending": 404, "POST /sending": 404,
 	"GET /topic": 403, "GET /matches": 403, "GET /tail": 403, "GET /record": 403, "GET /value": 403, "GET /partitions": 403, "GET /readers": 403,
 	"GET /write": 403, "POST /write": 403, "GET /send": 403, "POST /send": 403, "GET /configuration": 403, "GET /setting": 403, "POST /setting": 403,

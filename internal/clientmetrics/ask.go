@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -56,4 +57,30 @@ func Newest(clients []Client) []Client {
 		return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Instance, b.Instance), cmp.Compare(a.User, b.User), cmp.Compare(a.AgeMs, b.AgeMs))
 	})
 	return slices.CompactFunc(clients, func(a, b Client) bool { return a.Instance == b.Instance && a.User == b.User })
+}
+
+// OfMembers returns the clients of a group by their member ids. It is an extra, so it waits only briefly, and leaves
+// out what it cannot get.
+func OfMembers(ctx context.Context, a *admin.Client, g *admin.Group) map[string]Client {
+	if len(g.Members) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	q := Question{Group: g.Name}
+	if r, _ := AskBroker(ctx, a, g.Coordinator, q); !r.Subscribed {
+		return nil
+	}
+	m, err := a.Metadata(ctx, []string{})
+	if err != nil {
+		return nil
+	}
+	r, _ := Ask(ctx, a, m.Brokers, q)
+	found := make(map[string]Client)
+	for _, member := range g.Members {
+		if c, ok := Member(r.Clients, g.Name, member.ID, member.ClientID); ok {
+			found[member.ID] = c
+		}
+	}
+	return found
 }

@@ -40,6 +40,15 @@ type Client struct {
 // Age returns the time since the last push.
 func (c Client) Age() time.Duration { return time.Duration(c.AgeMs) * time.Millisecond }
 
+// LastPush returns the age for people.
+func (c Client) LastPush() string {
+	text := c.Age().Round(time.Second).String() + " ago"
+	if c.Closed {
+		text += ", closed"
+	}
+	return text
+}
+
 // Library returns the name and the version of the client's software.
 func (c Client) Library() string { return strings.TrimSpace(c.Software + " " + c.Version) }
 
@@ -58,6 +67,9 @@ type Point struct {
 	Value float64 `json:"value"`
 	Sum   bool    `json:"sum,omitempty"` // counted since the start of the client
 }
+
+// Rounded returns the value for people.
+func (p Point) Rounded() string { return Rounded(p.Value) }
 
 // Of returns what the series is about, or "" if it is about the whole client.
 func (s Series) Of() string {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"blumfeld/admin"
+	"blumfeld/internal/clientmetrics"
 	"blumfeld/internal/status"
 )
 
@@ -51,6 +52,8 @@ type judge struct {
 	groups  []group
 	similar map[string]string
 	told    map[Finding]bool
+
+	measured []clientmetrics.Client
 }
 
 type subject struct {
@@ -73,6 +76,7 @@ func Judge(f Facts, cluster status.Findings) Diagnosis {
 		}
 	}
 	j.merge()
+	j.mergeMeasured()
 	j.addresses()
 	j.refusals()
 	j.duels()
@@ -80,12 +84,14 @@ func Judge(f Facts, cluster status.Findings) Diagnosis {
 	for _, g := range j.groups {
 		j.departures(g)
 		j.members(g)
+		j.nearlySlow(g)
 		j.overtakenGroup(g)
 	}
 	j.overtakenReaders()
 	j.missingTopics()
 	j.emptyHanded()
 	j.habits()
+	j.complaints()
 	j.hotPartitions()
 	j.Well = len(j.Problems)+len(j.Cluster) == 0
 	return j.Diagnosis

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/admin"
+	"blumfeld/internal/clientmetrics"
 	gh "blumfeld/internal/grouphistory"
 	"blumfeld/internal/status"
 )
@@ -59,6 +60,16 @@ func who(edit func(*gh.Member)) change {
 
 func log(l Log) change { return func(f *Facts) { f.Reports[1].Logs["orders"][0] = l } }
 
+// measures is a push of the member.
+func measures(at int, name string, value float64) change {
+	return func(f *Facts) {
+		f.Reports[1].Measured = append(f.Reports[1].Measured, clientmetrics.Client{
+			ID: "shop-1", Host: "h", Group: f.Reports[0].Groups[0].ID, AgeMs: int64(at) * 1000,
+			Points: []clientmetrics.Point{{Series: clientmetrics.Series{Name: name}, Value: value}},
+		})
+	}
+}
+
 func TestJudge(t *testing.T) {
 	left, expired := gh.Event{Kind: gh.Left}, gh.Event{Kind: gh.Removed, Cause: gh.SessionExpired}
 	slow := gh.Event{Kind: gh.Left, Reason: "consumer poll timeout has expired."}
@@ -103,6 +114,17 @@ func TestJudge(t *testing.T) {
 		{"died", "!dead_consumer?", []change{event(10, expired)}},
 		{"died and returned", "", []change{event(10, expired), event(5, gh.Event{Kind: gh.Joined})}},
 		{"a static member stops", "", []change{event(30, gh.Event{Kind: gh.Left, Cause: gh.WillReturn}), event(10, expired)}},
+
+		{"polls just in time", "nearly_slow_consumer", []change{member(900, 10, 3), measures(5, clientmetrics.PollGap, 5000)}},
+		{"polls in time", "", []change{member(900, 10, 3), measures(5, clientmetrics.PollGap, 4000)}},
+		{"has dropped out already", "!slow_consumer", []change{member(900, 10, 30), event(20, slow), measures(5, clientmetrics.PollGap, 5000)}},
+		{"fails to send", "failed_sends", []change{measures(5, clientmetrics.ErrorRate, 0.5)}},
+		{"failed long ago", "", []change{measures(400, clientmetrics.ErrorRate, 0.5)}},
+		{"fails for a known reason", "!refused_records", []change{refused, measures(5, clientmetrics.ErrorRate, 0.5)}},
+		{"fails by a rule", "", []change{measures(5, clientmetrics.ErrorRate, 0.5), sign(1, Faulted, "", 0, 1, 25, 25)}},
+		{"is throttled", "throttled_client", []change{measures(5, clientmetrics.FetchThrottle, 1e300)}},
+		{"queues", "queued_records", []change{measures(5, clientmetrics.QueueTime, 1500)}},
+		{"lingers", "", []change{measures(5, clientmetrics.QueueTime, 100)}},
 
 		{"catches up", "", []change{member(900, 5, 3)}},
 		{"a long batch", "stuck_consumer?", []change{member(900, 5, 30)}},

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"blumfeld/admin"
+	"blumfeld/internal/clientmetrics"
 	"blumfeld/internal/grouphistory"
 )
 
@@ -35,6 +36,8 @@ type Report struct {
 	Dropped map[Act]Moment   // when the broker last had to forget a sign
 	Skipped int              // groups beyond the limit
 	OnlyOwn bool             // the signs of other users are left out
+
+	Measured []clientmetrics.Client `json:",omitempty"` // see Weight
 }
 
 // Moment is a time relative to its report, so it is not positive. Moments of brokers compare even if their clocks differ.

@@ -59,7 +59,7 @@ func (j *judge) departures(g group) {
 			if !judged[stem(c.ID)] && !g.keepsUp(i) {
 				j.blame(true, c, at-allowance(e.Client), Finding{
 					Kind: "slow_consumer", Probably: !sure, Group: g.ID, Text: fmt.Sprintf("the group %q processes its records too slowly", g.ID),
-					Evidence: fmt.Sprintf("%s ago, %v %s. Records that it has not committed are delivered again.", span(-at), c, how),
+					Evidence: fmt.Sprintf("%s ago, %v %s.%s Records that it has not committed are delivered again.", span(-at), c, how, j.howSlow(g, e.Client)),
 					Remedy:   libraryOf(c).slow + ".",
 				})
 			}
@@ -182,6 +182,7 @@ func (j *judge) stuck(g group, m grouphistory.Member) {
 			}
 		}
 		if since < 0 {
+			j.whyStuck(g, m.Client, since, &worst)
 			j.blame(harms, c, since, worst)
 		}
 	}

@@ -54,6 +54,7 @@ type Collector struct {
 	instances    map[key]*instance
 	byConnection map[uint64]*instance
 	byUse        list.List // the instance with the oldest request is first
+	arrivals     uint64
 	swept        time.Time
 
 	series, pushers int // the points of all instances, and the instances that have pushed

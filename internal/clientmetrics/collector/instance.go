@@ -29,6 +29,7 @@ type instance struct {
 	connection uint64
 	place      *list.Element
 	heard      time.Time
+	number     uint64 // in the order of arrival
 
 	from  *subscriptions
 	order Order
@@ -103,7 +104,8 @@ func (c *Collector) instance(id ID, from Sender, all *subscriptions, order Order
 		if c.instances == nil {
 			c.instances, c.byConnection = make(map[key]*instance), make(map[uint64]*instance)
 		}
-		n = &instance{key: k, connection: from.Connection}
+		c.arrivals++
+		n = &instance{key: k, connection: from.Connection, number: c.arrivals}
 		n.place, c.instances[k] = c.byUse.PushBack(n), n
 	}
 	if before != n { // Kafka forgets the pace with the connection
@@ -114,7 +116,7 @@ func (c *Collector) instance(id ID, from Sender, all *subscriptions, order Order
 		}
 		n.inherited = n.paidUntil
 		who := &n.client
-		who.Instance, who.Broker, who.User, who.Host = id.String(), c.NodeID, text(from.User), from.Host
+		who.Instance, who.Broker, who.User, who.Host = id.String(), c.NodeID, text(from.User), text(from.Host)
 		who.ID, who.Software, who.Version = text(from.ClientID), text(from.Software), text(from.Version)
 	}
 	if n.from != all {

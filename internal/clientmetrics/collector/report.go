@@ -1,6 +1,7 @@
 package collector
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -9,7 +10,7 @@ import (
 	"blumfeld/security/acl"
 )
 
-// Clients returns all clients that have pushed. Do not modify their points.
+// Clients returns all clients that have pushed, in the order of their arrival. Do not modify their points.
 func (c *Collector) Clients(now time.Time) []clientmetrics.Client {
 	return c.clients(now, func(*instance) bool { return true })
 }
@@ -18,12 +19,17 @@ func (c *Collector) clients(now time.Time, wanted func(*instance) bool) (all []c
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sweep(now)
+	var found []*instance
 	for _, n := range c.instances {
 		if !n.kept.IsZero() && wanted(n) {
-			client := n.client
-			client.AgeMs = max(now.Sub(n.kept).Milliseconds(), 0)
-			all = append(all, client)
+			found = append(found, n)
 		}
+	}
+	slices.SortFunc(found, func(a, b *instance) int { return cmp.Compare(a.number, b.number) })
+	for _, n := range found {
+		client := n.client
+		client.AgeMs = max(now.Sub(n.kept).Milliseconds(), 0)
+		all = append(all, client)
 	}
 	return all
 }

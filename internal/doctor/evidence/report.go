@@ -11,14 +11,18 @@ import (
 
 	"blumfeld/broker/replica"
 	"blumfeld/controller/group"
+	"blumfeld/internal/clientmetrics"
 	"blumfeld/internal/doctor"
 	"blumfeld/internal/grouphistory"
 	"blumfeld/internal/kafka/rpc"
 	"blumfeld/security/acl"
 )
 
-// maxGroups bounds a report.
-const maxGroups = 1000
+// These bound a report.
+const (
+	maxGroups   = 1000
+	maxMeasured = 1000
+)
 
 // Reporter answers the doctor.
 type Reporter struct {
@@ -27,6 +31,8 @@ type Reporter struct {
 	Groups *group.Coordinator
 	Caller func(rpc.Rights) acl.Client
 	Now    func() time.Time
+	// Pushed returns the metrics of the clients that the caller may see.
+	Pushed func(q clientmetrics.Question, user string, rights rpc.Rights, now time.Time) clientmetrics.Report
 }
 
 // Serve is the handler of rpc.ReportEvidence.
@@ -45,8 +51,19 @@ func (p Reporter) Serve(_ context.Context, c rpc.Call, rights rpc.Rights) (any, 
 		}
 		p.addLogs(r, rights) // before the offsets, which could otherwise seem overtaken
 		p.addGroups(r, rights)
+		r.Measured = weightiest(p.Pushed(clientmetrics.Question{}, caller.Principal, rights, r.Now).Clients)
 	}
 	return r, nil, nil
+}
+
+func weightiest(clients []clientmetrics.Client) []clientmetrics.Client {
+	var byWeight [3][]clientmetrics.Client
+	for _, c := range clients {
+		weight := doctor.Weight(c)
+		byWeight[weight] = append(byWeight[weight], c)
+	}
+	all := append(byWeight[2], byWeight[1]...)
+	return all[:min(len(all), maxMeasured)]
 }
 
 func (l *Ledger) addSigns(r *doctor.Report) {

@@ -1,0 +1,131 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"blumfeld/internal/clientmetrics"
+	"blumfeld/internal/grouphistory"
+)
+
+// What clients measure themselves is never a problem by itself: nobody has checked it, and it can be as old as their interval.
+
+const (
+	longQueue    = time.Second           // more than anybody lets records linger
+	longThrottle = 10 * time.Millisecond // on average
+)
+
+// Weight says how much the doctor needs the metrics of a client. It is 0, 1 or 2, and with 0 it does not.
+func Weight(m clientmetrics.Client) int {
+	errors, _ := m.Value(clientmetrics.ErrorRate)
+	_, polls := m.Value(clientmetrics.LastPoll)
+	switch {
+	case errors > 0, throttle(m) >= longThrottle, timeOf(m, clientmetrics.QueueTime) >= longQueue, pollGap(m) >= time.Second:
+		return 2
+	case polls:
+		return 1
+	}
+	return 0
+}
+
+// timeOf returns a metric that is a time, or 0.
+func timeOf(m clientmetrics.Client, name string) time.Duration {
+	ms, _ := m.Value(name)
+	if name == clientmetrics.LastPoll {
+		ms *= 1000
+	}
+	return time.Duration(min(max(ms, 0), 1e12) * float64(time.Millisecond))
+}
+
+func throttle(m clientmetrics.Client) time.Duration {
+	return max(timeOf(m, clientmetrics.ProduceThrottle), timeOf(m, clientmetrics.FetchThrottle))
+}
+
+func pollGap(m clientmetrics.Client) time.Duration {
+	return max(timeOf(m, clientmetrics.PollGap), timeOf(m, clientmetrics.LastPoll))
+}
+
+func exactly(d time.Duration) string {
+	if d < 10*time.Second {
+		return fmt.Sprintf("%d ms", d.Milliseconds())
+	}
+	return span(d)
+}
+
+func (j *judge) mergeMeasured() {
+	for _, r := range j.Reports {
+		j.measured = append(j.measured, r.Measured...)
+	}
+	j.measured = slices.DeleteFunc(clientmetrics.Newest(j.measured), func(m clientmetrics.Client) bool { return !j.recent(-m.Age()) })
+}
+
+func (j *judge) measuredBy(g group, c grouphistory.Client) (clientmetrics.Client, bool) {
+	return clientmetrics.Member(j.measured, g.ID, c.MemberID, c.ClientID)
+}
+
+// howSlow returns a sentence with the time that a member has needed, or "". It has another member id since it has dropped out.
+func (j *judge) howSlow(g group, c grouphistory.Client) string {
+	for _, m := range j.measured {
+		if m.Group == g.ID && m.ID == c.ClientID && m.Host == c.Host && pollGap(m) >= allowance(c) {
+			return fmt.Sprintf(" It has measured %s between two polls.", exactly(pollGap(m)))
+		}
+	}
+	return ""
+}
+
+// whyStuck adds whether the member still polls, which a broker cannot see. It has been stuck since `since`.
+func (j *judge) whyStuck(g group, member grouphistory.Client, since Moment, f *Finding) {
+	m, _ := j.measuredBy(g, member)
+	if seconds, ok := m.Value(clientmetrics.LastPoll); !ok || seconds < 0 || -m.Age() < since+patience {
+		return
+	}
+	if gap := timeOf(m, clientmetrics.LastPoll); gap >= patience {
+		f.Evidence += fmt.Sprintf(" %s ago, it reported that it had not polled for %s.", span(m.Age()), span(gap))
+		f.Remedy = "Look for a call that hangs, or a record that fails again and again: take a dump of its threads."
+	} else {
+		f.Evidence += fmt.Sprintf(" %s ago, it reported that it still polls.", span(m.Age()))
+		f.Remedy = fmt.Sprintf("Look for a paused partition, or a seek back to a record that fails. Check that it commits (%s).", libraryOf(clientOf(member)).commit)
+	}
+}
+
+// nearlySlow warns before a member drops out.
+func (j *judge) nearlySlow(g group) {
+	if slices.ContainsFunc(j.Problems, func(f Finding) bool { return f.Kind == "slow_consumer" && f.Group == g.ID }) {
+		return
+	}
+	for _, member := range g.Members {
+		m, _ := j.measuredBy(g, member.Client)
+		c, gap, limit := clientOf(member.Client), timeOf(m, clientmetrics.PollGap), allowance(member.Client)
+		if gap > 0 && gap >= limit*4/5 && gap < limit {
+			j.add(false, c, Finding{
+				Kind: "nearly_slow_consumer", Group: g.ID, Text: fmt.Sprintf("a consumer will drop out of the group %q if it gets a little slower", g.ID),
+				Evidence: fmt.Sprintf("%v has measured %s between two polls, and may take only %s.", c, exactly(gap), exactly(limit)), Remedy: libraryOf(c).slow + ".",
+			})
+		}
+	}
+}
+
+// complaints gives advice about what only a client sees.
+func (j *judge) complaints() {
+	for _, m := range j.measured {
+		c := Client{ID: m.ID, Host: m.Host, User: m.User, Software: m.Software}
+		advise := func(kind, text, measured, remedy string) {
+			j.blame(false, c, -m.Age()-time.Minute, Finding{ // Java averages over up to a minute
+				Kind: kind, Text: text, Evidence: fmt.Sprintf("%s ago, %v reported %s.", span(m.Age()), c, measured), Remedy: remedy,
+			})
+		}
+		explained := slices.ContainsFunc(j.signs[Refused], func(s Sign) bool { return alike(s.Client, c) && j.recent(s.Last) })
+		if rate, _ := m.Value(clientmetrics.ErrorRate); rate > 0 && !explained {
+			advise("failed_sends", "a producer gives up records that no broker has refused", clientmetrics.Rounded(rate)+" failed records a second",
+				fmt.Sprintf("Check the result of each send. Usual causes are a timeout, an aborted transaction, and a record above %s.", libraryOf(c).maxSize))
+		}
+		if pause := throttle(m); pause >= longThrottle {
+			advise("throttled_client", "a quota slows a client down", "an average pause of "+exactly(pause)+" after a request",
+				"Let it send or read less, or raise its quota. To see the quotas, run: blumfeld quota list")
+		} else if wait := timeOf(m, clientmetrics.QueueTime); wait >= longQueue {
+			advise("queued_records", "records wait long inside their producer", "an average wait of "+exactly(wait)+" before it sends a batch",
+				"Unless linger.ms is that high on purpose, it gets more than it can send: compress, raise batch.size, or add partitions.")
+		}
+	}
+}
