@@ -251,3 +251,26 @@ func TestControllerListenerOfSingleNode(t *testing.T) {
 		})
 	}
 }
+
+// The fourth node has no vote, and the third has no controller listener.
+func TestControllerListenersOfJoinedNodes(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newJoinable(t, "listeners=PLAINTEXT://HOST:9092,CONTROLLER://:9093", authorizer, "super.users=User:ANONYMOUS;User:node1",
+			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "sasl.enabled.mechanisms=PLAIN",
+			plainLogin("controller", "node", "secret"))
+		for i, n := range c.node {
+			n.adjust = func(c *broker.Config) { c.AdminPorts = i != 2 }
+		}
+		c.run(0)
+		token := c.token(0)
+		for i := 1; i < 4; i++ {
+			c.invite(i, 0, token)
+			c.run(i)
+		}
+		admin := c.clientAt(ip(3)+":9093", kgo.SASL(plain.Auth{User: "node1", Pass: "secret"}.AsMechanism()))
+		if got, want := controllersAt(t, admin), []string{ip(0) + ":9093", ip(1) + ":9093", ip(3) + ":9093"}; !slices.Equal(got, want) {
+			t.Errorf("the controllers are %v, want %v", got, want)
+		}
+		c.Check(setNodeConfig(t, admin, 3, "max.connections", "1234"))
+	})
+}

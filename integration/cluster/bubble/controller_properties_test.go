@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"blumfeld/integration/wait"
 )
@@ -117,5 +119,23 @@ func TestPropertiesFollowTheActiveController(t *testing.T) {
 			n++
 			return int(createWithDefaults(t, broker, fmt.Sprint("after", n)).NumPartitions) != 10+first
 		})
+	})
+}
+
+func TestTokensHaveLifetimeOfActiveController(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := securedNodes(t, "SASL_PLAINTEXT", nil, "delegation.token.secret.key=secret")
+		for i, n := range c.node {
+			n.properties = append(n.properties, fmt.Sprint("delegation.token.expiry.time.ms=", 60_000+i))
+		}
+		c.StartAll()
+		c.CreateTopic(c.Admin, topic, 1)
+		c.AwaitInSync(c.Admin, topic)
+		active := c.ActiveController()
+		to := c.clientAt(ip((active+1)%3)+":9094", kgo.SASL(plain.Auth{User: "node1", Pass: "secret"}.AsMechanism()))
+		resp, err := kmsg.NewPtrCreateDelegationTokenRequest().RequestWith(t.Context(), to)
+		if err != nil || resp.ExpiryTimestamp-resp.IssueTimestamp != int64(60_000+active) {
+			t.Errorf("the token is %+v, error %v; want the lifetime %d", resp, err, 60_000+active)
+		}
 	})
 }
