@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/admin"
 	"blumfeld/integration/wait"
 )
 
@@ -26,9 +25,11 @@ func TestRightsOnClientMetrics(t *testing.T) {
 		cl := manualClient(s)
 		fillConsole(s, cl)
 		createOnAll(s.Cluster, cl, browserRights("User:alice", kadm.OpWrite).Topics("payroll"), browserRights("User:bob", kadm.OpRead).Topics("orders"))
-		s.Check(admin.New(cl).Configure(t.Context(), map[admin.Resource][]admin.Operation{
-			{Type: kmsg.ConfigResourceTypeClientMetrics, Name: "s"}: {{Name: "metrics", Value: new("*")}, {Name: "interval.ms", Value: new("1000")}},
-		}))
+		_, err := cl.Request(t.Context(), &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{
+			ResourceType: kmsg.ConfigResourceTypeClientMetrics, ResourceName: "s",
+			Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "metrics", Value: new("*")}, {Name: "interval.ms", Value: new("1000")}},
+		}}})
+		s.Check(err)
 		wait.Pass(time.Second)
 		producer := s.client(s.as("alice"), kgo.ClientID("paymaster"), kgo.UserMetricsFn(func() iter.Seq[kgo.Metric] {
 			return slices.Values([]kgo.Metric{
