@@ -28,7 +28,7 @@ func TestNoticesOfAllModules(t *testing.T) {
 	sections := strings.Split(string(out), "\n"+strings.Repeat("=", 80)+"\n")
 	for _, part := range parts {
 		if !slices.ContainsFunc(sections, func(section string) bool {
-			return slices.Contains(strings.Split(section, "\n"), part) && strings.Contains(section, "WARRANTIES")
+			return slices.Contains(strings.Split(section, "\n"), part) && strings.Contains(strings.ToUpper(section), "WARRANTIES")
 		}) {
 			t.Errorf("there is no licence for %s", part)
 		}

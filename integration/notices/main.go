@@ -151,6 +151,7 @@ func (n notices) print(out io.Writer) error {
 	}
 	var all strings.Builder
 	all.WriteString("Blumfeld contains the following software. The licence of each software stands below its name.\n")
+	all.WriteString("The source code of a Go module is at the address that is its name.\n") // the Mozilla Public License asks for this line
 	for _, text := range texts {
 		fmt.Fprintf(&all, "\n%s\n%s\n\n%s\n", strings.Repeat("=", 80), strings.Join(names[text], "\n"), text)
 	}
