@@ -3,16 +3,23 @@ package blumfeld.apache;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import kafka.server.ControllerServer;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.message.IncrementalAlterConfigsResponseData;
 import org.apache.kafka.common.message.MetadataRequestData;
 import org.apache.kafka.common.message.MetadataResponseData;
 import org.apache.kafka.common.requests.ApiError;
 import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.requests.IncrementalAlterConfigsRequest;
+import org.apache.kafka.common.requests.IncrementalAlterConfigsResponse;
 import org.apache.kafka.controller.ResultOrError;
 
 /** The view of a ControllerServer, and of its Controller. */
@@ -54,6 +61,15 @@ final class ControllerView extends NodeView {
         node.await(() -> count == 0 || !Servers.brokers(node).isEmpty()
             && broker().<MetadataResponseData>ask(new MetadataRequestData().setTopics(List.of())).brokers().size() >= count);
         return CompletableFuture.completedFuture(null);
+    }
+
+    public CompletableFuture<Map<ConfigResource, ApiError>> incrementalAlterConfigs(
+            Object context, Map<ConfigResource, Map<String, Map.Entry<AlterConfigOp.OpType, String>>> changes, boolean validateOnly) {
+        Map<ConfigResource, Collection<AlterConfigOp>> ops = new HashMap<>();
+        changes.forEach((resource, keys) -> ops.put(resource,
+            keys.entrySet().stream().map(k -> new AlterConfigOp(new ConfigEntry(k.getKey(), k.getValue().getValue()), k.getValue().getKey())).toList()));
+        IncrementalAlterConfigsResponseData response = askController(new IncrementalAlterConfigsRequest.Builder(ops.keySet(), ops, validateOnly).build().data());
+        return CompletableFuture.completedFuture(IncrementalAlterConfigsResponse.fromResponseData(response));
     }
 
     public CompletableFuture<Map<String, Uuid>> findAllTopicIds(Object context) {

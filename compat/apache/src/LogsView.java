@@ -3,6 +3,7 @@ package blumfeld.apache;
 import java.io.File;
 import java.util.List;
 import java.util.Optional;
+import kafka.cluster.Partition;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.message.DescribeLogDirsRequestData;
@@ -12,9 +13,10 @@ import org.apache.kafka.common.message.ListOffsetsResponseData;
 import org.apache.kafka.common.message.MetadataResponseData.MetadataResponsePartition;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.ListOffsetsRequest;
+import org.apache.kafka.server.HostedPartition;
 import org.apache.kafka.storage.internals.log.LogConfig;
 
-/** The view of a LogManager and a ReplicaManager: DescribeLogDirs and ListOffsets. A broker that is stopped has no logs. */
+/** The view of a LogManager and a ReplicaManager: DescribeLogDirs and ListOffsets. For a broker that is stopped, it looks at the folders. */
 final class LogsView implements View {
     private final Node node;
 
@@ -47,6 +49,9 @@ final class LogsView implements View {
     }
 
     public Optional<Log> getLog(TopicPartition tp, boolean future) {
+        if (!node.servesClients() && !future) {
+            return node.config().logDirs().stream().map(dir -> new File(dir, tp.toString())).filter(File::exists).findAny().map(dir -> new Log(tp, dir, 0));
+        }
         for (var dir : dirs()) {
             for (var topic : dir.topics()) {
                 for (var p : topic.partitions()) {
@@ -72,7 +77,16 @@ final class LogsView implements View {
     }
 
     public Optional<Log> onlinePartition(TopicPartition tp) {
-        return getLog(tp);
+        return node.servesClients() ? getLog(tp) : Optional.empty();
+    }
+
+    public HostedPartition<Partition> getPartition(TopicPartition tp) {
+        return onlinePartition(tp).isEmpty() ? new HostedPartition.None<>() : new HostedPartition.Online<>(View.as(localLogOrException(tp), Partition.class));
+    }
+
+    public long getLogEndOffsetLag(TopicPartition tp, long end, boolean future) {
+        Log log = localLogOrException(tp);
+        return future ? log.logEndOffset() - end : log.isLeader() ? Math.max(log.highWatermark() - end, 0) : 0;
     }
 
     /** The view of a UnifiedLog, and of its Partition. */
@@ -133,6 +147,10 @@ final class LogsView implements View {
 
         public Optional<Integer> leaderReplicaIdOpt() {
             return Optional.of(partition().leaderId()).filter(id -> id >= 0);
+        }
+
+        public Optional<Integer> leaderIdIfLocal() {
+            return leaderLogIfLocal().map(log -> node.id());
         }
 
         public int getLeaderEpoch() {

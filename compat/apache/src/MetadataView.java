@@ -9,14 +9,20 @@ import java.util.stream.Collectors;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.message.DescribeClusterRequestData;
+import org.apache.kafka.common.message.DescribeClusterResponseData;
 import org.apache.kafka.common.message.DescribeConfigsRequestData;
 import org.apache.kafka.common.message.DescribeConfigsResponseData;
 import org.apache.kafka.common.message.MetadataRequestData;
 import org.apache.kafka.common.message.MetadataResponseData;
 import org.apache.kafka.common.message.MetadataResponseData.MetadataResponsePartition;
 import org.apache.kafka.common.message.MetadataResponseData.MetadataResponseTopic;
+import org.apache.kafka.common.metadata.RegisterBrokerRecord;
 import org.apache.kafka.common.network.ListenerName;
 import org.apache.kafka.common.requests.DescribeConfigsResponse.ConfigSource;
+import org.apache.kafka.image.MetadataDelta;
+import org.apache.kafka.image.MetadataImage;
+import org.apache.kafka.image.MetadataProvenance;
 import org.apache.kafka.metadata.LeaderAndIsr;
 import org.apache.kafka.metadata.LeaderRecoveryState;
 
@@ -79,6 +85,14 @@ final class MetadataView implements View {
     /** No response has the partition's epoch. */
     public Optional<LeaderAndIsr> getLeaderAndIsr(String topic, int index) {
         return partition(topic, index).map(p -> new LeaderAndIsr(p.leaderId(), p.leaderEpoch(), p.isrNodes(), LeaderRecoveryState.RECOVERED, -1));
+    }
+
+    /** The image has only the registrations of the brokers. */
+    public MetadataImage currentImage() {
+        DescribeClusterResponseData cluster = owner.broker().ask(new DescribeClusterRequestData().setIncludeFencedBrokers(true));
+        MetadataDelta delta = new MetadataDelta.Builder().setImage(MetadataImage.EMPTY).build();
+        cluster.brokers().forEach(b -> delta.replay(new RegisterBrokerRecord().setBrokerId(b.brokerId()).setFenced(b.isFenced())));
+        return delta.apply(MetadataProvenance.EMPTY);
     }
 
     public boolean hasAliveBroker(int id) {

@@ -20,9 +20,11 @@ import kafka.server.SharedServer;
 import net.bytebuddy.ByteBuddy;
 import net.bytebuddy.asm.Advice;
 import net.bytebuddy.description.method.MethodDescription;
+import net.bytebuddy.description.modifier.Visibility;
 import net.bytebuddy.implementation.MethodDelegation;
 import net.bytebuddy.matcher.ElementMatcher;
 import org.apache.kafka.metadata.storage.Formatter;
+import org.apache.kafka.raft.KafkaRaftClient;
 
 /** Writes versions of Kafka's server classes that call {@link Servers}. They come first on the class path. No class of a test is changed. */
 public final class Patch {
@@ -35,6 +37,7 @@ public final class Patch {
         delegate(BrokerServer.class, parts.and(not(fromConstructor)).or(life), out);
         delegate(ControllerServer.class, parts.and(not(fromConstructor)).or(life), out);
         delegate(SharedServer.class, namedOneOf("loader", "raftManager", "snapshotEmitter", "controllerServerMetrics"), out);
+        new ByteBuddy().redefine(KafkaRaftClient.class).modifiers(Visibility.PUBLIC).make().saveIn(out); // a view needs a class that is not final
         new ByteBuddy().redefine(Formatter.class).visit(Advice.to(Patch.class).on(named("setScramArguments"))).make().saveIn(out);
     }
 

@@ -59,7 +59,9 @@ final class Settings {
         if (!scramUsers.isEmpty()) {
             properties.put("blumfeld.bootstrap.users", String.join(" ", scramUsers));
         }
-        properties.put("blumfeld.cluster.enable", "true"); // a test can add brokers to a single node, and talk to its controller
+        if (isBroker() && !controllerListeners.isEmpty()) {
+            properties.put("blumfeld.cluster.enable", "true"); // a test can add brokers to a single node, and talk to its controller
+        }
     }
 
     boolean isBroker() {
