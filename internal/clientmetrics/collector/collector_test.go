@@ -343,6 +343,18 @@ func TestRights(t *testing.T) {
 	}
 }
 
+func TestInstanceAsLibrdkafkaLogsIt(t *testing.T) {
+	s := newSite(t)
+	s.subscribe("s", "metrics=*")
+	c := s.connect("a")
+	c.id = ID{0, 0x0f, 0xbf}
+	c.ask(nil)
+	c.push(nil)
+	if got := show(s.Report(clientmetrics.Question{Client: "AA+/AAAAAAAAAAAAAAAAAA"}, "User:a", describes{}, s.now).Clients); got != "a:" {
+		t.Errorf("found %q", got)
+	}
+}
+
 func FuzzPush(f *testing.F) {
 	for _, codec := range codecs() {
 		data, kind := compressed(f, codec, slices.Concat(inGroup("g"), gauge("m", 1, "topic=t", "a=b"), gauge("m", 2), sum("n", 1, 1)))

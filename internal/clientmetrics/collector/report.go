@@ -3,6 +3,7 @@ package collector
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"blumfeld/internal/clientmetrics"
@@ -39,10 +40,11 @@ func (c *Collector) clients(now time.Time, wanted func(*instance) bool) (all []c
 func (c *Collector) Report(q clientmetrics.Question, user string, rights rpc.Rights, now time.Time) clientmetrics.Report {
 	r := clientmetrics.Report{Subscribed: c.Subscribed(now), OnlyOwn: !rights.May(acl.Describe, acl.Cluster())}
 	standard := standardNames()
+	instanceID := strings.NewReplacer("+", "-", "/", "_").Replace(q.Client) // librdkafka logs it in the other base64
 	for _, own := range []bool{true, false} {
 		sees := func(what acl.Resource) bool { return own || what.Name == "" || rights.May(acl.Describe, what) }
 		for _, client := range c.clients(now, func(n *instance) bool {
-			return (n.key.user == user) == own && (own || !r.OnlyOwn) && (q.Client == "" || q.Client == n.client.ID || q.Client == n.client.Instance)
+			return (n.key.user == user) == own && (own || !r.OnlyOwn) && (q.Client == "" || q.Client == n.client.ID || instanceID == n.client.Instance)
 		}) {
 			if !sees(acl.Group(client.Group)) {
 				client.Group, client.Member = "", ""
