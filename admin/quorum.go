@@ -90,7 +90,7 @@ func (c *Client) AddVoter(ctx context.Context, id int32, listener, host string, 
 	in := kmsg.NewPtrAddRaftVoterRequest()
 	in.VoterID, in.TimeoutMillis, in.AckWhenCommitted = id, int32(c.timeout.Milliseconds()), true
 	in.Listeners = []kmsg.AddRaftVoterRequestListener{{Name: listener, Host: host, Port: port}}
-	// Kafka needs the id of the node's directory, and lists it with the observers. Blumfeld has no observers, and takes any id but zero.
+	// Kafka needs the id of the node's directory, and lists it with the observers. Blumfeld lists only brokers there, and takes any id but zero.
 	rand.Read(in.VoterDirectoryID[:])
 	var latest int64
 	for _, o := range q.observers {

@@ -275,6 +275,7 @@ func (n *node) openFiles(ctx context.Context) (err error) {
 		return err
 	}
 	n.controller.SetEndpoints(n.controllerEndpoints())
+	n.controller.SetDirectory(n.dirs.MetadataDirectoryID())
 	n.following.Store(n.controller)
 	n.parts.push(n.controller.Close)
 	if err := n.dirs.CheckClusterID(n.controller.Image().ClusterID(), false); err != nil {

@@ -111,7 +111,7 @@ func (c *Controller) planConfigs(img *metadata.Image, ch ConfigChange) (*change,
 	if err := checkDrain(img, current, configs); err != nil {
 		return nil, err
 	}
-	if err := c.checkMinInsync(ch, configs); err != nil {
+	if err := c.checkMinInsync(img, ch, configs); err != nil {
 		return nil, err
 	}
 	if err := c.checkResourceExists(img, ch.Resource); err != nil {

@@ -64,6 +64,10 @@ type Options struct {
 	Cluster *ClusterOptions
 
 	Features []Feature // the features that UpdateFeatures can change; nil: SupportedFeatures
+	// UnstableFeatures adds the levels that are not final to SupportedFeatures.
+	UnstableFeatures bool
+	// StaticVoters lets a new cluster begin with KRaftVersion 0, as controller.quorum.voters does in Kafka.
+	StaticVoters bool
 
 	Logger *slog.Logger // nil: silent
 	// Images delivers the metadata. Only a simulation sets this field. nil: from Start to Close the Controller itself follows
@@ -95,6 +99,7 @@ type Controller struct {
 	me atomic.Pointer[metadata.Broker] // what this process has asked to register; see storeDirs
 
 	endpoints []metadata.Endpoint // see SetEndpoints
+	directory [16]byte            // see SetDirectory
 
 	epoch atomic.Int64         // the broker epoch of this process; 0 until it has registered
 	term  atomic.Pointer[Term] // the current term if this broker is the active controller, otherwise nil
@@ -117,7 +122,9 @@ func New(store store.Store, opts Options) *Controller {
 	if opts.Now == nil {
 		opts.Now = time.Now
 	}
-	if opts.Features == nil {
+	if opts.Features == nil && opts.UnstableFeatures {
+		opts.Features = featuresUpTo(metadataVersion45IV0)
+	} else if opts.Features == nil {
 		opts.Features = SupportedFeatures()
 	}
 	opts.DefaultPartitions = max(opts.DefaultPartitions, 1)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,12 +14,12 @@ import (
 )
 
 // minInsyncReplicas is one of the two configuration keys that the controller reads. Eligible leader replicas (KIP-966) are the
-// replicas that can lead when the ISR is empty. min.insync.replicas decides which replicas are eligible. So all brokers must
-// see the same value: the topic's own value, or else the cluster's default. The cluster's default always exists (see Kafka's
+// replicas that can lead when the ISR is empty. min.insync.replicas decides which replicas are eligible. So while the feature is on, all
+// brokers see the same value: the topic's own value, or else the cluster's default, which then always exists (see Kafka's
 // ConfigurationControlManager).
 //
-// Kafka requires the cluster's default if the feature eligible.leader.replicas.version has level 1, as in a new cluster. In this
-// program, the rules of KIP-966 always apply. So it always requires the default.
+// While the feature is off, a leader can have another value than the controller. That loses no records: the value on which an ELR relies is
+// part of the partition's state, and binds its leader (see metadata.PartitionState.MinInsync).
 const minInsyncReplicas = "min.insync.replicas"
 
 // uncleanLeaderElection allows the active controller to elect a leader that may lack committed records.
@@ -29,7 +30,7 @@ const uncleanLeaderElection = "unclean.leader.election.enable"
 func (c *Controller) defaultMinInsync(ctx context.Context, img *metadata.Image) (wrote bool, err error) {
 	r := metadata.ConfigResource{Type: metadata.ResourceBroker, Name: ""}
 	current, revision := img.Configs(r)
-	if _, ok := current[minInsyncReplicas]; ok || c.opts.MinInsyncReplicas == 0 || c.opts.OnlyBroker {
+	if _, ok := current[minInsyncReplicas]; ok || c.opts.MinInsyncReplicas == 0 || c.opts.OnlyBroker || !showsELR(img) {
 		return false, nil
 	}
 	configs := map[string]string{minInsyncReplicas: strconv.Itoa(int(c.opts.MinInsyncReplicas))}
@@ -41,10 +42,40 @@ func (c *Controller) defaultMinInsync(ctx context.Context, img *metadata.Image) 
 	return true, nil
 }
 
+func showsELR(img *metadata.Image) bool { return img.FeatureLevel(EligibleLeaderReplicasVersion) > 0 }
+
+// planOneMinInsync adds the writes that turn the feature on, as in Kafka: the cluster gets a default, and no broker keeps its own value.
+func (c *Controller) planOneMinInsync(img *metadata.Image, ch *change) error {
+	names := img.ConfigResources(metadata.ResourceBroker)
+	if !slices.Contains(names, "") {
+		names = append(names, "")
+	}
+	for _, name := range names {
+		r := metadata.ConfigResource{Type: metadata.ResourceBroker, Name: name}
+		current, revision := img.Configs(r)
+		configs := make(map[string]string)
+		if name == "" && c.opts.MinInsyncReplicas > 0 {
+			configs[minInsyncReplicas] = strconv.Itoa(int(c.opts.MinInsyncReplicas))
+		}
+		if maps.Copy(configs, current); name != "" {
+			delete(configs, minInsyncReplicas)
+		}
+		if maps.Equal(configs, current) {
+			continue
+		}
+		write, err := planConfigWrite(img, r, configs, revision)
+		if err != nil {
+			return err
+		}
+		ch.conds, ch.ops = append(ch.conds, write.conds...), append(ch.ops, write.ops...)
+	}
+	return nil
+}
+
 // checkMinInsync returns an error if a change removes the cluster's default of min.insync.replicas, or changes this value for
 // a single broker. `configs` is the new configuration of the resource.
-func (c *Controller) checkMinInsync(ch ConfigChange, configs map[string]string) error {
-	if c.opts.MinInsyncReplicas == 0 || ch.Resource.Type != metadata.ResourceBroker {
+func (c *Controller) checkMinInsync(img *metadata.Image, ch ConfigChange, configs map[string]string) error {
+	if c.opts.MinInsyncReplicas == 0 || ch.Resource.Type != metadata.ResourceBroker || !showsELR(img) {
 		return nil
 	}
 	if ch.Resource.Name == "" {
@@ -61,12 +92,24 @@ func (c *Controller) checkMinInsync(ch ConfigChange, configs map[string]string) 
 	return nil
 }
 
-// minInsync returns min.insync.replicas of a topic.
+// minInsync returns min.insync.replicas of a topic. If brokers have their own values, it is the lowest: an ELR must not stop a leader that
+// has enough replicas.
 func minInsync(img *metadata.Image, t *metadata.Topic) int32 {
-	value, ok := t.Configs[minInsyncReplicas]
-	if !ok {
-		value = img.BrokerConfigs("")[minInsyncReplicas]
+	if value, ok := t.Configs[minInsyncReplicas]; ok {
+		return parseMinInsync(value)
 	}
+	lowest := parseMinInsync(img.BrokerConfigs("")[minInsyncReplicas])
+	if lowest > 1 && !showsELR(img) {
+		for _, b := range img.Brokers() {
+			if value, ok := img.BrokerConfigs(strconv.Itoa(int(b.ID)))[minInsyncReplicas]; ok {
+				lowest = min(lowest, parseMinInsync(value))
+			}
+		}
+	}
+	return lowest
+}
+
+func parseMinInsync(value string) int32 {
 	n, err := strconv.ParseInt(value, 10, 32)
 	if err != nil {
 		return 1 // Kafka's default

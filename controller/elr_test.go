@@ -2,8 +2,10 @@ package controller
 
 import (
 	"maps"
+	"strings"
 	"testing"
 
+	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 )
 
@@ -62,4 +64,66 @@ func TestMinInsyncReplicas(t *testing.T) {
 			t.Errorf("%s: the cluster's default configuration is %v, want %v", tt.name, got, tt.want)
 		}
 	}
+}
+
+func setLevel(t *testing.T, c *Controller, u FeatureUpdate) *metadata.Image {
+	t.Helper()
+	if _, err := c.UpdateFeatures(testContext(t), []FeatureUpdate{u}, false); err != nil {
+		t.Fatal(err)
+	}
+	img, err := c.Sync(testContext(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return img
+}
+
+func TestMinInsyncReplicasWithoutELR(t *testing.T) {
+	s := store.NewMem()
+	c := start(t, s, Options{MinInsyncReplicas: 3}, oneBroker)
+	setLevel(t, c, FeatureUpdate{EligibleLeaderReplicasVersion, 0, SafeDowngrade})
+	for _, step := range []struct {
+		change ConfigChange
+		want   int32
+	}{
+		{ConfigChange{Resource: broker1, Ops: []ConfigOp{set(minInsyncReplicas, "4"), set("a", "1")}}, 3},
+		{ConfigChange{Resource: broker1, Ops: []ConfigOp{set(minInsyncReplicas, "2")}}, 2},
+		{ConfigChange{Resource: defaults, Replace: true}, 1},
+	} {
+		errs, rev := c.AlterConfigs(testContext(t), []ConfigChange{step.change}, false)
+		if got := minInsync(await(t, c, rev), &metadata.Topic{}); errs[0] != nil || got != step.want {
+			t.Errorf("after %+v, elections use %d, want %d; error %v", step.change, got, step.want, errs[0])
+		}
+	}
+	c.Close()
+	c = start(t, s, Options{MinInsyncReplicas: 3})
+	if got := c.Image().BrokerConfigs(""); got != nil {
+		t.Errorf("a restart writes the default %v", got)
+	}
+	img := setLevel(t, c, FeatureUpdate{EligibleLeaderReplicasVersion, 1, Upgrade})
+	if all, own := img.BrokerConfigs(""), img.BrokerConfigs("1"); all[minInsyncReplicas] != "3" || !maps.Equal(own, map[string]string{"a": "1"}) {
+		t.Errorf("after the upgrade, the cluster has %v and the broker %v, want the default 3 and only the other key", all, own)
+	}
+}
+
+func TestELRStaysOnDuringAnUpdate(t *testing.T) {
+	m := newMixedCluster(t)
+	m.startNew(1, nil)
+	m.startNew(2, nil)
+	m.write(metadata.Announce(3, metadata.Node{Format: metadata.Format5, Features: featureRanges(format3Features())})...)
+	turnOff := func() string {
+		if _, err := m.nodes[1].Sync(testContext(t)); err != nil {
+			t.Fatal(err)
+		}
+		_, err := m.nodes[1].UpdateFeatures(testContext(t), []FeatureUpdate{{EligibleLeaderReplicasVersion, 0, SafeDowngrade}}, false)
+		return describe(err)
+	}
+	if got := turnOff(); !strings.HasSuffix(got, "Broker 3 only supports versions 1-1") {
+		t.Errorf("with an older broker: %s", got)
+	}
+	m.startNew(3, nil)
+	if got := turnOff(); got != "NONE" {
+		t.Errorf("after the update: %s", got)
+	}
+	start(t, m.store, Options{Features: format3Features()}) // an older program can return
 }

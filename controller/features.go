@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -35,27 +36,31 @@ const ShareVersion = "share.version"
 // StreamsVersion is the feature for streams groups. At level 1, Kafka Streams applications can use the protocol of KIP-1071.
 const StreamsVersion = "streams.version"
 
-// KRaftVersion is Kafka's feature for its quorum. Level 1 allows changes of the voters (KIP-853).
+// KRaftVersion is Kafka's feature for its quorum. At level 1 the voters can change (KIP-853). Kafka refuses a change at level 0; here the
+// first change raises the level.
 const KRaftVersion = "kraft.version"
 
-// EligibleLeaderReplicasVersion is Kafka's feature for the rules of KIP-966. At level 1, the rules apply.
+// EligibleLeaderReplicasVersion is Kafka's feature for KIP-966. At level 0, responses have no eligible leader replicas, and each broker can
+// have its own min.insync.replicas. Elections use the eligible replicas at both levels, because that never loses a committed record.
 const EligibleLeaderReplicasVersion = "eligible.leader.replicas.version"
 
-// Levels of metadata.version. 4.3-IV0 and 4.4-IV2 are the latest levels of Kafka 4.3 and 4.4. Clients see no difference between
-// these two levels.
+// Levels of metadata.version. 4.3-IV0 and 4.4-IV2 are the latest levels of Kafka 4.3 and 4.4, and 4.5-IV0 is not final. Clients see no
+// difference between them.
 const (
 	metadataVersion43IV0 = 30
 	metadataVersion44IV2 = 33
+	metadataVersion45IV0 = 34
 )
 
-// SupportedFeatures returns the features of this program. Two features have only level 1, because this program cannot turn them off.
-// The last step of an upgrade, `kafka-features upgrade --release-version`, sets both features to level 1:
-//
-//   - kraft.version: a cluster can always change its voters.
-//   - eligible.leader.replicas.version: the rules of KIP-966 always apply.
-//
-// An older version of this program has created its cluster without these two features. Then their level is 0 until an upgrade.
-func SupportedFeatures() []Feature { return format3Features() }
+// SupportedFeatures returns the features of this program.
+func SupportedFeatures() []Feature { return featuresUpTo(metadataVersion44IV2) }
+
+func featuresUpTo(metadataVersion int16) []Feature {
+	return []Feature{
+		{MetadataVersion, metadataVersion43IV0, metadataVersion}, {TransactionVersion, 0, 2}, {GroupVersion, 0, 1}, {ShareVersion, 0, 2}, {StreamsVersion, 0, 1},
+		{KRaftVersion, 0, 1}, {EligibleLeaderReplicasVersion, 0, 1},
+	}
+}
 
 // format3Features returns the features of a node that does not announce itself. New levels do not belong here.
 func format3Features() []Feature {
@@ -105,6 +110,9 @@ func (c *Controller) finalizeFeatures(ctx context.Context, img *metadata.Image) 
 		for _, f := range c.features {
 			levels[f.Name] = f.Max
 		}
+		if c.opts.StaticVoters {
+			delete(levels, KRaftVersion)
+		}
 		_, _, err := c.store.Txn(ctx, []store.Cond{store.IfAbsent(metadata.FeaturesKey)}, []store.Op{store.Put(metadata.FeaturesKey, metadata.EncodeFeatures(levels))})
 		if err != nil {
 			return false, fmt.Errorf("write features: %w", err)
@@ -135,28 +143,49 @@ func (c *Controller) UpdateFeatures(ctx context.Context, updates []FeatureUpdate
 		last[u.Name] = u
 	}
 	return c.update(ctx, func(img *metadata.Image) ([]store.Cond, []store.Op, error) {
-		levels := make(map[string]int16)
-		for _, l := range img.Features() {
-			levels[l.Name] = l.Level
-		}
-		changed := false
 		nodes, conds := c.allNodes(img)
 		for _, u := range updates {
 			u = last[u.Name]
-			if reason := cmp.Or(c.checkFeature(u, img.FeatureLevel(u.Name)), c.checkOtherNodes(img, nodes, u)); reason != "" {
+			reason := c.checkFeature(u, img.FeatureLevel(u.Name))
+			if reason == "" && u.Level != img.FeatureLevel(u.Name) {
+				reason = c.checkOtherNodes(img, nodes, u)
+			}
+			if reason != "" {
 				return nil, nil, refuse(kerr.InvalidUpdateVersion, "Invalid update version %d for feature %s. %s", u.Level, u.Name, reason)
 			}
-			changed = changed || u.Level != img.FeatureLevel(u.Name)
-			levels[u.Name] = u.Level
-			if u.Level == 0 {
-				delete(levels, u.Name)
+		}
+		ch := planLevels(img, updates...)
+		if last[EligibleLeaderReplicasVersion].Level > 0 {
+			if err := c.planOneMinInsync(img, &ch); err != nil {
+				return nil, nil, err
 			}
 		}
-		if validateOnly || !changed {
+		if validateOnly || len(ch.ops) == 0 {
 			return nil, nil, nil
 		}
-		return append(conds, store.IfRevision(metadata.FeaturesKey, img.FeaturesEpoch())), []store.Op{store.Put(metadata.FeaturesKey, metadata.EncodeFeatures(levels))}, nil
+		return append(conds, ch.conds...), ch.ops, nil
 	})
+}
+
+// planLevels returns the change that sets levels. It is empty if the cluster has them.
+func planLevels(img *metadata.Image, updates ...FeatureUpdate) change {
+	before := make(map[string]int16)
+	for _, l := range img.Features() {
+		before[l.Name] = l.Level
+	}
+	levels := maps.Clone(before)
+	for _, u := range updates {
+		if levels[u.Name] = u.Level; u.Level == 0 {
+			delete(levels, u.Name)
+		}
+	}
+	if maps.Equal(levels, before) {
+		return change{}
+	}
+	return change{
+		conds: []store.Cond{store.IfRevision(metadata.FeaturesKey, img.FeaturesEpoch())},
+		ops:   []store.Op{store.Put(metadata.FeaturesKey, metadata.EncodeFeatures(levels))},
+	}
 }
 
 // checkFeature returns Kafka's message for an invalid update, or "".
@@ -175,6 +204,8 @@ func (c *Controller) checkFeature(u FeatureUpdate, current int16) string {
 		return "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade."
 	case u.Level > current && u.Type != Upgrade:
 		return "Can't downgrade to a newer version."
+	case u.Level < current && u.Name == KRaftVersion:
+		return "Can't downgrade the version of this feature."
 	case !known:
 		return fmt.Sprintf("Feature %s not found.", u.Name)
 	}

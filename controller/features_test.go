@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 )
 
@@ -123,5 +124,30 @@ func TestUpgradeToRelease(t *testing.T) {
 	const want = "[{eligible.leader.replicas.version 1} {group.version 1} {kraft.version 1} {metadata.version 33} {share.version 2} {streams.version 1} {transaction.version 2}]"
 	if got := fmt.Sprint(await(t, c, rev).Features()); got != want {
 		t.Errorf("after the upgrade, the features are %s\nwant %s", got, want)
+	}
+}
+
+func TestKRaftVersionOfStaticVoters(t *testing.T) {
+	c := start(t, store.NewMem(), Options{StaticVoters: true, Cluster: &ClusterOptions{Voters: []metadata.Voter{{NodeID: 1}}}})
+	if got := c.Image().FeatureLevel(KRaftVersion); got != 0 {
+		t.Errorf("a new cluster has level %d, want 0", got)
+	}
+	if err := c.AddVoter(testContext(t), metadata.Voter{NodeID: 2, Host: "host2", Port: 9093}); err != nil || c.Image().FeatureLevel(KRaftVersion) != 1 {
+		t.Errorf("a second voter gives %v and the levels %v, want level 1", err, c.Image().Features())
+	}
+	if err := c.Announce(testContext(t)); err != nil {
+		t.Fatal(err)
+	}
+	_, err := c.UpdateFeatures(testContext(t), []FeatureUpdate{{KRaftVersion, 0, UnsafeDowngrade}}, false)
+	if got := describe(err); !strings.HasSuffix(got, "Can't downgrade the version of this feature.") {
+		t.Errorf("a downgrade gives %s", got)
+	}
+}
+
+func TestUnstableFeatures(t *testing.T) {
+	for unstable, want := range map[bool]int16{false: 33, true: 34} {
+		if got := start(t, store.NewMem(), Options{UnstableFeatures: unstable}).Image().FeatureLevel(MetadataVersion); got != want {
+			t.Errorf("unstable %v: metadata.version %d, want %d", unstable, got, want)
+		}
 	}
 }

@@ -37,6 +37,9 @@ func (c *Controller) Announce(ctx context.Context) error {
 // SetEndpoints sets metadata.Node.ControllerEndpoints. Call it before Announce or the registration.
 func (c *Controller) SetEndpoints(endpoints []metadata.Endpoint) { c.endpoints = endpoints }
 
+// SetDirectory sets metadata.Node.MetadataDirectory. Call it before Announce or the registration.
+func (c *Controller) SetDirectory(id [16]byte) { c.directory = id }
+
 // planAnnouncement returns the first announcement of this process. It fails if a level has changed since the Image.
 func (c *Controller) planAnnouncement(img *metadata.Image) ([]store.Cond, []store.Op, error) {
 	if err := c.checkLevels(img); err != nil {
@@ -46,7 +49,7 @@ func (c *Controller) planAnnouncement(img *metadata.Image) ([]store.Cond, []stor
 	sameFormat, _ := img.SetFormat(img.Format())
 	conds := []store.Cond{sameFormat, store.IfRevision(metadata.FeaturesKey, img.FeaturesEpoch())}
 	n := metadata.Node{Format: metadata.NewestFormat, Features: featureRanges(c.features), Directories: last.Directories, Tier: last.Tier}
-	n.ControllerEndpoints = c.endpoints
+	n.ControllerEndpoints, n.MetadataDirectory = c.endpoints, c.directory
 	return conds, metadata.Announce(c.opts.NodeID, n), nil
 }
 

@@ -2,9 +2,13 @@ package controller
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"blumfeld/controller/metadata"
+	"blumfeld/controller/store"
 )
 
 // Quorum describes the members of the metadata store. Its fields have the same meaning as in Kafka's DescribeQuorum
@@ -14,6 +18,15 @@ type Quorum struct {
 	LeaderEpoch   int64 // the store's term
 	HighWatermark int64 // index of the last committed entry in the store's log
 	Voters        []QuorumVoter
+	Observers     []QuorumObserver
+}
+
+// QuorumObserver is a running broker without a vote.
+type QuorumObserver struct {
+	NodeID    int32
+	Directory [16]byte
+	LogEnd    int64         // HighWatermark, less the changes of the metadata that the broker lacked at its last heartbeat
+	Silence   time.Duration // since that heartbeat
 }
 
 // QuorumVoter is one member of the store.
@@ -44,7 +57,11 @@ func (c *Controller) Quorum(ctx context.Context) Quorum {
 		defer cancel()
 		progress = cluster.VoterProgress(ctx)
 	}
-	for _, v := range c.Voters() {
+	img := c.Image()
+	for _, v := range c.votersOf(img) {
+		if n, _ := img.Node(v.NodeID); v.Directory == noDirectory && img.FeatureLevel(KRaftVersion) > 0 {
+			v.Directory = n.MetadataDirectory
+		}
 		end, answered := progress[v.NodeID]
 		switch {
 		case !answered || end < 0:
@@ -54,5 +71,63 @@ func (c *Controller) Quorum(ctx context.Context) Quorum {
 		}
 		q.Voters = append(q.Voters, QuorumVoter{v, end})
 	}
+	for _, b := range img.Brokers() {
+		if !b.Fenced && !c.votes(img, b.ID) {
+			q.Observers = append(q.Observers, c.observer(img, b.ID, committed))
+		}
+	}
 	return q
+}
+
+func (c *Controller) votes(img *metadata.Image, id int32) bool {
+	return slices.ContainsFunc(c.votersOf(img), func(v metadata.Voter) bool { return v.NodeID == id })
+}
+
+// observer describes a broker that is not fenced. Only the active controller gets its heartbeats; for other nodes it is up to date.
+func (c *Controller) observer(img *metadata.Image, id int32, committed int64) QuorumObserver {
+	n, _ := img.Node(id)
+	o := QuorumObserver{NodeID: id, Directory: n.MetadataDirectory, LogEnd: committed}
+	if o.Directory == noDirectory && len(n.Directories) > 0 {
+		o.Directory = n.Directories[0].ID
+	}
+	if t := c.term.Load(); t != nil {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if h, heard, ok := t.tracker.Last(id); ok {
+			o.LogEnd, o.Silence = max(committed-max(img.Revision()-h.Revision, 0), 0), c.opts.Now().Sub(heard)
+		}
+	}
+	return o
+}
+
+// UnregisterController forgets the announcement of a controller. It keeps its vote, and announces itself again at its next start. The
+// announcement stays if the controller runs, where Kafka's would register again, or if the node is also a broker, which needs it.
+//
+// Errors: ControllerIDNotRegistered; InvalidRequest for the active controller; RequestTimedOut if ctx ended.
+func (c *Controller) UnregisterController(ctx context.Context, id int32) error {
+	img, err := c.Sync(ctx)
+	if err != nil {
+		return err
+	}
+	n, announced := img.Node(id)
+	_, broker := img.Broker(id)
+	switch {
+	case id >= 0 && id == c.Leader():
+		return refuse(kerr.InvalidRequest, "Controller cannot unregister itself while it is active.")
+	case !announced || !c.votes(img, id) && len(n.ControllerEndpoints) == 0 && (broker || len(n.Directories) > 0):
+		return refuse(kerr.ControllerIDNotRegistered, "Controller ID %d is not currently registered.", id)
+	case broker || slices.ContainsFunc(c.Quorum(ctx).Voters, func(v QuorumVoter) bool { return v.NodeID == id && v.LogEnd >= 0 }):
+		return nil
+	}
+	rev, err := c.update(ctx, func(img *metadata.Image) ([]store.Cond, []store.Op, error) {
+		if now, _ := img.Node(id); now.ModRevision != n.ModRevision { // it has just started
+			return nil, nil, nil
+		}
+		key := metadata.NodeKey(id)
+		return []store.Cond{store.IfRevision(key, n.ModRevision)}, []store.Op{store.Delete(key)}, nil
+	})
+	if err == nil {
+		_, err = c.WaitRevision(ctx, rev)
+	}
+	return err
 }

@@ -2,9 +2,14 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"reflect"
 	"testing"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/controller/liveness"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 )
@@ -39,5 +44,74 @@ func TestQuorumWithDeadVoter(t *testing.T) {
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("the logs of the voters end at %v, want %v", got, want)
+	}
+}
+
+// announcedVoters returns the active controller 1. Controller 2 runs, and controller 3 has stopped.
+func announcedVoters(t *testing.T, o Options) *Controller {
+	s := progressStore{store.NewMem(), 7, 1234}
+	o.Cluster = &ClusterOptions{
+		Voters:        []metadata.Voter{{NodeID: 1}, {NodeID: 2}, {NodeID: 3}},
+		Leader:        func() int32 { return 1 },
+		VoterProgress: func(context.Context) map[int32]int64 { return map[int32]int64{1: 1234, 2: 1234} },
+	}
+	var c *Controller
+	for o.NodeID = 3; o.NodeID > 0; o.NodeID-- {
+		c = start(t, s, o)
+		c.SetDirectory([16]byte{byte(o.NodeID)})
+		if err := c.Announce(testContext(t)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return c
+}
+
+func TestDirectoriesOfVoters(t *testing.T) {
+	for static, want := range map[bool][16]byte{true: {}, false: {2}} {
+		if got := announcedVoters(t, Options{StaticVoters: static}).Quorum(t.Context()).Voters[1].Directory; got != want {
+			t.Errorf("static voters %v: voter 2 has the directory %x, want %x", static, got, want)
+		}
+	}
+}
+
+func TestObservers(t *testing.T) {
+	now := time.Unix(1, 0)
+	c := announcedVoters(t, Options{Now: func() time.Time { return now }})
+	for _, b := range []metadata.Broker{{ID: 2}, {ID: 5, Fenced: true}, {ID: 4}} {
+		if _, err := c.RegisterBroker(testContext(t), b); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, want := c.Quorum(t.Context()).Observers, []QuorumObserver{{NodeID: 4, LogEnd: 1234}}; !reflect.DeepEqual(got, want) {
+		t.Errorf("without heartbeats, the observers are %+v, want %+v", got, want)
+	}
+	term, err := c.BeginTerm(testContext(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, _ := c.Image().Broker(4)
+	if _, _, err := term.tracker.Heartbeat(now, liveness.Heartbeat{ID: 4, Epoch: b.Epoch, Revision: c.Image().Revision() - 2}); err != nil {
+		t.Fatal(err)
+	}
+	now = now.Add(time.Second)
+	if got, want := c.Quorum(t.Context()).Observers, []QuorumObserver{{NodeID: 4, LogEnd: 1232, Silence: time.Second}}; !reflect.DeepEqual(got, want) {
+		t.Errorf("the observers are %+v, want %+v", got, want)
+	}
+}
+
+func TestUnregisterController(t *testing.T) {
+	c := announcedVoters(t, Options{})
+	for _, step := range []struct {
+		id        int32
+		want      error
+		announced bool
+	}{{9, kerr.ControllerIDNotRegistered, false}, {1, kerr.InvalidRequest, true}, {2, nil, true}, {3, nil, false}, {3, kerr.ControllerIDNotRegistered, false}} {
+		err := c.UnregisterController(testContext(t), step.id)
+		if _, announced := c.Image().Node(step.id); !errors.Is(err, step.want) || announced != step.announced {
+			t.Errorf("%+v: error %v, announced %v", step, err, announced)
+		}
+	}
+	if got := len(c.Voters()); got != 3 {
+		t.Errorf("%d voters are left, want all", got)
 	}
 }

@@ -65,7 +65,12 @@ func (c *Controller) planReassignment(img *metadata.Image, r Reassignment, facto
 		if next = election.NewReassignment(p.Replicas, r.Replicas); len(next.Adding) > 0 && c.onlyWriter() {
 			return nil, refuse(kerr.InvalidReplicaAssignment, "Replicas cannot be moved: this broker is not part of a cluster.")
 		}
-		if err := checkTakers(img, t, next.Adding); err != nil {
+		// Deviation: Kafka refuses each list with a cordoned broker, so a partition with replicas on two of them cannot leave one at a time.
+		takers := next.Adding
+		if len(next.Removing) > 0 && allFunc(r.Replicas, img.Cordoned) {
+			takers = r.Replicas
+		}
+		if err := checkTakers(img, t, takers); err != nil {
 			return nil, err
 		}
 	}

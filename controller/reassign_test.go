@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -211,4 +212,20 @@ func TestReassignmentEndsByItself(t *testing.T) {
 		wait.Pass(time.Minute)
 		cl.expect("with min.insync.replicas=1", "t", "1 [1] []", "3 [3 1] []", "3 [3 1] []")
 	})
+}
+
+func TestReassignmentWithCordonedReplica(t *testing.T) {
+	c := start(t, store.NewMem(), Options{Cluster: &ClusterOptions{}}, brokers(3)...)
+	for _, name := range []string{"only", "beside"} {
+		create(t, c, NewTopic{Name: name, Partitions: -1, ReplicationFactor: -1, Assignments: assigned([]int32{1, 2})})
+	}
+	if errs, _ := c.AlterConfigs(testContext(t), []ConfigChange{{Resource: broker1, Ops: []ConfigOp{set("cordoned.log.dirs", "*")}}}, false); errs[0] != nil {
+		t.Fatal(errs[0])
+	}
+	errs, _ := c.AlterPartitionReassignments(testContext(t), []Reassignment{
+		{TopicPartition{Topic: "only"}, []int32{1}}, {TopicPartition{Topic: "beside"}, []int32{1, 3}},
+	}, true)
+	if !strings.Contains(describe(errs[0]), "cordoned") || errs[1] != nil {
+		t.Errorf("the errors are %v, want only the first reassignment refused", errs)
+	}
 }

@@ -88,12 +88,18 @@ func withoutVoter(voters []metadata.Voter, id int32, directory [16]byte) ([]meta
 
 func (c *Controller) changeVoters(ctx context.Context, change func([]metadata.Voter) ([]metadata.Voter, error)) error {
 	rev, err := c.update(ctx, func(img *metadata.Image) ([]store.Cond, []store.Op, error) {
-		voters, err := change(c.votersOf(img))
+		before := c.votersOf(img)
+		voters, err := change(before)
 		if err != nil {
 			return nil, nil, err
 		}
 		_, last := img.Voters()
-		return []store.Cond{store.IfRevision(metadata.VotersKey, last)}, []store.Op{store.Put(metadata.VotersKey, metadata.EncodeVoters(voters))}, nil
+		conds, ops := []store.Cond{store.IfRevision(metadata.VotersKey, last)}, []store.Op{store.Put(metadata.VotersKey, metadata.EncodeVoters(voters))}
+		if _, known := c.supported(KRaftVersion); known && len(voters) != len(before) {
+			dynamic := planLevels(img, FeatureUpdate{Name: KRaftVersion, Level: 1})
+			conds, ops = append(conds, dynamic.conds...), append(ops, dynamic.ops...)
+		}
+		return conds, ops, nil
 	})
 	if err == nil {
 		_, err = c.WaitRevision(ctx, rev)

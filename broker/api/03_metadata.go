@@ -216,15 +216,34 @@ func describeTopic(d *Deps, r *Request, image *metadata.Image, t *metadata.Topic
 	for i, p := range t.Partitions {
 		part := kmsg.NewMetadataResponseTopicPartition()
 		part.Partition = int32(i)
-		part.LeaderEpoch, part.Replicas, part.ISR = p.LeaderEpoch, p.Replicas, p.ISR
+		part.LeaderEpoch, part.Replicas, part.ISR = p.LeaderEpoch, p.Replicas, shownISR(image, p)
 		at := reachOf(d, r, image, t, i)
 		part.Leader, part.OfflineReplicas, part.ErrorCode = at.leader, at.offline, code(at.err)
 		if at.err == kerr.ListenerNotFound && r.Version < 6 {
 			part.ErrorCode = kerr.LeaderNotAvailable.Code
 		}
+		if r.Version == 0 { // it has no list of offline replicas
+			away := func(id int32) bool { return !reachable(d, r, image, id) }
+			part.Replicas, part.ISR = slices.DeleteFunc(slices.Clone(part.Replicas), away), slices.DeleteFunc(slices.Clone(part.ISR), away)
+			if at.err == nil && len(part.Replicas) < len(p.Replicas) {
+				part.ErrorCode = kerr.ReplicaNotAvailable.Code
+			}
+		}
 		out.Partitions[i] = part
 	}
 	return out
+}
+
+func showsELR(image *metadata.Image) bool {
+	return image.FeatureLevel(controller.EligibleLeaderReplicasVersion) > 0
+}
+
+// shownISR returns the ISR for a response. Without eligible leader replicas, the last leader stays in Kafka's ISR.
+func shownISR(image *metadata.Image, p metadata.PartitionState) []int32 {
+	if len(p.ISR) == 0 && !showsELR(image) {
+		return p.LastKnownELR
+	}
+	return p.ISR
 }
 
 // metadataBrokers returns the brokers that are not fenced, and those in `also`. If this broker is cut off from the cluster, its image is old, and metadataBrokers

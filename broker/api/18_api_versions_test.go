@@ -36,11 +36,11 @@ func TestApiVersions(t *testing.T) {
 			equal(t, "number of API keys", len(served), len(Table())-2) // see TestTelemetryIsListedOnDemand
 			supported, finalized, epoch := "[]", "[]", int64(-1)
 			if v >= 3 {
-				supported, finalized = "[eligible.leader.replicas.version 1-1 kraft.version 1-1 metadata.version 30-33]", "[eligible.leader.replicas.version 1-1 group.version 1-1 kraft.version 1-1 metadata.version 33-33 share.version 2-2 streams.version 1-1 transaction.version 2-2]"
+				supported, finalized = "[metadata.version 30-33]", "[eligible.leader.replicas.version 1-1 group.version 1-1 kraft.version 1-1 metadata.version 33-33 share.version 2-2 streams.version 1-1 transaction.version 2-2]"
 				epoch = f.Controller.Image().FeaturesEpoch()
 			}
 			if v >= 4 {
-				supported = "[eligible.leader.replicas.version 1-1 group.version 0-1 kraft.version 1-1 metadata.version 30-33 share.version 0-2 streams.version 0-1 transaction.version 0-2]"
+				supported = "[eligible.leader.replicas.version 0-1 group.version 0-1 kraft.version 0-1 metadata.version 30-33 share.version 0-2 streams.version 0-1 transaction.version 0-2]"
 			}
 			var finalizedNow, supportedNow []string
 			for _, l := range got.FinalizedFeatures {

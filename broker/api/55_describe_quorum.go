@@ -16,7 +16,7 @@ import (
 // DescribeQuorum has key 55 and versions 0 to 2. They implement KIP-595, KIP-836 (times,
 // version 1), KIP-853 (nodes and messages, version 2). The response describes the
 // metadata store in Kafka's terms: a raft term is a leader epoch, and a raft index is an
-// offset. Only controllers that were added to a running cluster have a directory id.
+// offset. The observers are the running brokers without a vote, and their fetches are heartbeats.
 //
 // A controller that does not answer has the offset -1 and no times.
 //
@@ -93,6 +93,14 @@ func quorum(ctx context.Context, d *Deps) (p kmsg.DescribeQuorumResponseTopicPar
 			}
 		}
 		nodes = append(nodes, node)
+	}
+	for _, b := range q.Observers {
+		o := kmsg.NewDescribeQuorumResponseTopicPartitionReplicaState()
+		o.ReplicaID, o.ReplicaDirectoryID, o.LogEndOffset = b.NodeID, b.Directory, b.LogEnd
+		if o.LastFetchTimestamp = now - b.Silence.Milliseconds(); b.LogEnd == q.HighWatermark {
+			o.LastCaughtUpTimestamp = o.LastFetchTimestamp
+		}
+		p.Observers = append(p.Observers, o)
 	}
 	return p, nodes
 }

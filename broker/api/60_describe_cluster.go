@@ -97,7 +97,11 @@ func describeControllers(d *Deps, r *Request, out *kmsg.DescribeClusterResponse)
 	}
 	for _, v := range voters {
 		e, ok := image.ControllerEndpoint(v, r.Listener)
-		if n, _ := image.Node(v.NodeID); r.Listener == d.ControllerListener && (len(n.ControllerEndpoints) == 0 || d.Alone != nil) {
+		n, announced := image.Node(v.NodeID)
+		if !announced && image.Format() >= metadata.Format4 && v.NodeID != out.ControllerID && v.NodeID != d.NodeID {
+			continue // see UnregisterController
+		}
+		if r.Listener == d.ControllerListener && (len(n.ControllerEndpoints) == 0 || d.Alone != nil) {
 			e.Host, e.Port, ok = v.Host, v.Port, true // it has not started yet, or has an older version
 		}
 		if ok {

@@ -136,12 +136,14 @@ func describePartitions(d *Deps, r *Request, image *metadata.Image, name string,
 		state := t.Partitions[n]
 		p := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 		p.Partition = int32(n)
-		p.LeaderEpoch, p.Replicas, p.ISR = state.LeaderEpoch, state.Replicas, state.ISR
+		p.LeaderEpoch, p.Replicas, p.ISR = state.LeaderEpoch, state.Replicas, shownISR(image, state)
 		at := reachOf(d, r, image, t, n)
 		p.LeaderID, p.OfflineReplicas = at.leader, at.offline
 		// The lists are never null: with null, Kafka's tools print that the replicas are unknown.
-		p.EligibleLeaderReplicas = append([]int32{}, state.ELR...)
-		p.LastKnownELR = append([]int32{}, state.LastKnownELR...)
+		if p.EligibleLeaderReplicas, p.LastKnownELR = []int32{}, []int32{}; showsELR(image) {
+			p.EligibleLeaderReplicas = append(p.EligibleLeaderReplicas, state.ELR...)
+			p.LastKnownELR = append(p.LastKnownELR, state.LastKnownELR...)
+		}
 		o.Partitions = append(o.Partitions, p)
 	}
 	return o, next

@@ -2,32 +2,29 @@ package api
 
 import (
 	"context"
-	"fmt"
-	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"blumfeld/controller/metadata"
 )
 
-// UnregisterController has key 94 and version 0. In Kafka it is the step after RemoveRaftVoter.
-//
-// Deviation: a controller has no registration besides its vote. So a voter is refused, and for any other node the request succeeds, because
-// nothing is left of it. Kafka also unregisters a voter, and refuses a node that it does not know.
+// UnregisterController has key 94 and version 0. In Kafka it is the step after RemoveRaftVoter. A node that is only a broker forwards the
+// request to the active controller.
 
-func unregisterController(_ context.Context, d *Deps, r *Request) Reply {
+func unregisterController(ctx context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.UnregisterControllerRequest)
 	out := in.ResponseKind().(*kmsg.UnregisterControllerResponse)
-	var text string // Kafka sends its default, "", and not null
-	switch id := in.ControllerID; {
-	case id < 0:
-		out.ErrorCode, text = kerr.ControllerIDNotRegistered.Code, fmt.Sprintf("Controller ID %d is not currently registered.", id)
-	case id == d.Controller.Leader():
-		out.ErrorCode, text = kerr.InvalidRequest.Code, "Controller cannot unregister itself while it is active."
-	case slices.ContainsFunc(d.Controller.Voters(), func(v metadata.Voter) bool { return v.NodeID == id }):
-		out.ErrorCode, text = kerr.InvalidRequest.Code, fmt.Sprintf("Controller %d is a voter: remove it from the quorum first.", id)
+	ctx, cancel := withDefaultTimeout(ctx, d)
+	defer cancel()
+	var err error
+	if d.forwardsVoterChanges() {
+		var forwarded *kmsg.UnregisterControllerResponse
+		if forwarded, err = forward[*kmsg.UnregisterControllerResponse](ctx, d, in); err == nil {
+			return answer(forwarded)
+		}
+	} else {
+		err = d.Controller.UnregisterController(ctx, in.ControllerID)
 	}
-	out.ErrorMessage = &text
+	if out.ErrorCode, out.ErrorMessage = code(err), message(err); err == nil {
+		out.ErrorMessage = kmsg.StringPtr("") // Kafka sends its default, "", and not null
+	}
 	return answer(out)
 }

@@ -59,6 +59,6 @@ var (
 		"How often the controller looks for partitions without a leader that need an unclean election, in milliseconds.", internal, noEffect)
 	_ = brokerKey[bool]("unstable.api.versions.enable", "false", Rule{}, High, ReadOnly,
 		"Whether the broker advertises API versions that are not final.", internal, noEffect)
-	_ = brokerKey[bool]("unstable.feature.versions.enable", "false", Rule{}, High, ReadOnly,
-		"Whether the cluster can use feature levels that are not final.", internal, noEffect)
+	UnstableFeatureVersionsEnable = brokerKey[bool]("unstable.feature.versions.enable", "false", Rule{}, High, ReadOnly,
+		"Whether the cluster can use feature levels that are not final.", internal)
 )

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"blumfeld/broker/config"
@@ -16,11 +17,26 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/logstore/vfs"
 )
 
 // MetadataFolder returns the folder of the metadata store. Kafka's metadata log is in a folder of the same name.
 func MetadataFolder(v config.Values) string {
 	return filepath.Join(v.MetadataDir(), kafkadir.MetadataFolder)
+}
+
+// MetadataDirectoryID returns directory.id of the directory with the metadata, or zero. A node that is only a controller has one only if
+// Kafka's tool has formatted its directory.
+func (d *Dirs) MetadataDirectoryID() (id [16]byte) {
+	text, _ := vfs.ReadFile(d.opts.FS, filepath.Join(d.opts.Values.MetadataDir(), "meta.properties"), 64<<10)
+	for line := range strings.Lines(string(text)) {
+		if value, ok := strings.CutPrefix(strings.TrimSpace(line), "directory.id="); ok {
+			if id, ok := metadata.ParseID(value); ok {
+				return id
+			}
+		}
+	}
+	return id
 }
 
 // CheckNotKafka returns an error if a directory belongs to an Apache Kafka. Perhaps the user has started this

@@ -50,6 +50,8 @@ func StartNodeController(ctx context.Context, s store.Store, v config.Values, cl
 		MinInsyncReplicas:        int32(config.MinInSyncReplicas.Of(v)),
 		Publish:                  v.ToPublish(),
 		OnlyBroker:               onlyBroker,
+		UnstableFeatures:         config.UnstableFeatureVersionsEnable.Of(v),
+		StaticVoters:             len(config.ControllerQuorumVoters.Of(v)) > 0 && len(config.ControllerQuorumBootstrapServers.Of(v)) == 0,
 		Chosen:                   chosen(v),
 		FirstUsers:               firstUsers,
 		ConfigsValidator:         validateHere,

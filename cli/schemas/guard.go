@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -91,7 +90,8 @@ func (g *guard) send(r *http.Request) (*http.Response, error) {
 	}
 }
 
-// isKafka reports whether a broker answers, and is not a Blumfeld that can have a registry. Only that cannot turn off these two features.
+// isKafka reports whether a broker answers, and is not a Blumfeld that can have a registry. Only that knows kraft.version and
+// lacks the early levels of metadata.version.
 func (g *guard) isKafka(ctx context.Context, address string) bool {
 	kafka, err := g.call.Client(kgo.SeedBrokers(address))
 	if err != nil {
@@ -104,8 +104,10 @@ func (g *guard) isKafka(ctx context.Context, address string) bool {
 	if err != nil {
 		return false
 	}
-	alwaysOn := func(name string) bool {
-		return slices.ContainsFunc(out.SupportedFeatures, func(f kmsg.ApiVersionsResponseSupportedFeature) bool { return f.Name == name && f.MinVersion > 0 })
+	lowest := make(map[string]int16)
+	for _, f := range out.SupportedFeatures {
+		lowest[f.Name] = f.MinVersion
 	}
-	return !alwaysOn("kraft.version") || !alwaysOn("eligible.leader.replicas.version")
+	_, known := lowest["kraft.version"]
+	return !known || lowest["metadata.version"] < 30
 }

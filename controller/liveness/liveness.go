@@ -146,6 +146,14 @@ func (t *Tracker) Update(now time.Time, registrations []Registration) {
 	t.survey = degraded.Judge(now, cases)
 }
 
+// Last returns a broker's last heartbeat in this term, and when its session was last renewed.
+func (t *Tracker) Last(id int32) (h Heartbeat, heard time.Time, ok bool) {
+	if b := t.broker(id); b != nil && b.last.Epoch != 0 {
+		return b.last, b.heard, true
+	}
+	return Heartbeat{}, time.Time{}, false
+}
+
 // Sick returns the mark that a broker must have.
 func (t *Tracker) Sick(id int32) degraded.Kind {
 	if b := t.broker(id); b != nil {

@@ -21,6 +21,8 @@ type Node struct {
 	// ControllerEndpoints has the node's controller listeners. The port 0 stands for the address in the list of voters, and an empty host for
 	// its host.
 	ControllerEndpoints []Endpoint
+	// MetadataDirectory is directory.id of the directory with the metadata; zero: it has none.
+	MetadataDirectory [16]byte
 
 	Since       int64 // the store's revision of the first announcement of the node's process
 	ModRevision int64
@@ -91,7 +93,11 @@ func (n Node) encode() []byte {
 	v = appendInt(v, 5, int64(n.Tier.Standing))
 	v = appendString(v, 6, n.Tier.Store)
 	v = appendString(v, 7, n.Tier.Asked)
-	return appendEndpoints(appendString(v, 8, n.Tier.Address), 9, n.ControllerEndpoints)
+	v = appendEndpoints(appendString(v, 8, n.Tier.Address), 9, n.ControllerEndpoints)
+	if n.MetadataDirectory != [16]byte{} {
+		v = appendBytes(v, 10, n.MetadataDirectory[:])
+	}
+	return v
 }
 
 // decodeNode decodes an announcement that was written at revision rev. Like the epoch of a broker, Since is stored as 0 at first.
@@ -110,6 +116,7 @@ func decodeNode(v []byte, rev int64) (Node, error) {
 	err := decode(v, into{
 		1: small(&n.Format), 2: feature, 3: directories, 4: &n.Since,
 		5: small(&n.Tier.Standing), 6: &n.Tier.Store, 7: &n.Tier.Asked, 8: &n.Tier.Address, 9: eachEndpoint(&n.ControllerEndpoints),
+		10: &n.MetadataDirectory,
 	})
 	return n, err
 }

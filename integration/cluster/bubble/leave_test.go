@@ -22,7 +22,7 @@ func TestUnregisterController(t *testing.T) {
 		c.awaitVoters(1, 2, 4)
 		wait.Pass(time.Second)
 		raw := rawclient.Dial(t, c.client, c.Addrs()[0])
-		for id, want := range map[int32]error{-1: kerr.ControllerIDNotRegistered, 1: kerr.InvalidRequest, 2: kerr.InvalidRequest, 3: nil} {
+		for id, want := range map[int32]error{-1: kerr.ControllerIDNotRegistered, 1: kerr.InvalidRequest, 2: nil, 3: kerr.ControllerIDNotRegistered} {
 			out := rawclient.Ask[*kmsg.UnregisterControllerResponse](raw, &kmsg.UnregisterControllerRequest{ControllerID: id})
 			if got := kerr.ErrorForCode(out.ErrorCode); got != want {
 				t.Errorf("controller %d: %v, want %v", id, got, want)
