@@ -15,6 +15,7 @@ import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.ListOffsetsRequest;
 import org.apache.kafka.server.HostedPartition;
 import org.apache.kafka.storage.internals.log.LogConfig;
+import org.apache.kafka.storage.internals.log.ProducerStateManagerConfig;
 
 /** The view of a LogManager and a ReplicaManager: DescribeLogDirs and ListOffsets. For a broker that is stopped, it looks at the folders. */
 final class LogsView implements View {
@@ -34,6 +35,15 @@ final class LogsView implements View {
 
     public int localBrokerId() {
         return node.id();
+    }
+
+    public ProducerStateManagerConfig producerStateManagerConfig() {
+        var config = new NodeView(node).config();
+        return new ProducerStateManagerConfig(config.getInt("producer.id.expiration.ms"), config.getBoolean("transaction.partition.verification.enable"));
+    }
+
+    public LogConfig currentDefaultConfig() {
+        return new LogConfig(new NodeView(node).config().extractLogConfigMap());
     }
 
     private List<DescribeLogDirsResponseData.DescribeLogDirsResult> dirs() {
@@ -118,7 +128,7 @@ final class LogsView implements View {
         }
 
         public LogConfig config() {
-            return new LogConfig(metadataCache().configs(ConfigResource.Type.TOPIC, tp.topic(), false));
+            return new LogConfig(metadataCache().configs(ConfigResource.Type.TOPIC, tp.topic(), false), metadataCache().topicConfig(tp.topic()).stringPropertyNames());
         }
 
         public long logStartOffset() {

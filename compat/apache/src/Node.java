@@ -28,6 +28,7 @@ final class Node {
     private static final long PATIENCE_S = 60;
     private static final Pattern FORMATTED = Pattern.compile("meta\\.properties|__cluster_metadata-0|(bootstrap|0+-0+)\\.checkpoint");
 
+    final DynamicConfig dynamicConfig = new DynamicConfig(this);
     private final SharedServer shared;
     private final List<String> scramUsers;
     private final List<LoginProxy> proxies = new ArrayList<>();
@@ -90,17 +91,26 @@ final class Node {
                 start(true);
             }
         }
-        await(() -> this.<MetadataResponseData>ask(new MetadataRequestData().setTopics(List.of())).brokers().find(id()) != null);
+        await(() -> lists(this));
     }
 
-    synchronized void stopBroker() throws IOException, InterruptedException {
-        brokerStopped = true;
-        if (asBroker) {
-            stop();
-            if (controllerWanted) {
-                start(false);
+    void stopBroker() throws IOException, InterruptedException {
+        synchronized (this) {
+            brokerStopped = true;
+            if (!asBroker) {
+                return;
             }
+            stop();
+            if (!controllerWanted) {
+                return;
+            }
+            start(false);
         }
+        await(() -> Servers.brokers(this).stream().noneMatch(other -> other.lists(this))); // Kafka's controller would have fenced it meanwhile
+    }
+
+    private boolean lists(Node broker) {
+        return this.<MetadataResponseData>ask(new MetadataRequestData().setTopics(List.of())).brokers().find(broker.id()) != null;
     }
 
     synchronized void stopController() throws IOException, InterruptedException {
@@ -145,6 +155,9 @@ final class Node {
         }
         ProcessBuilder command = new ProcessBuilder(System.getProperty("blumfeld.binary"), file.toString(), "--cluster-id=" + clusterId())
             .redirectErrorStream(true);
+        if (config().remoteLogManagerConfig().isRemoteStorageSystemEnabled()) { // a folder takes the place of the test's plug-in
+            command.command().add("--tier=" + Files.createDirectories(file.resolveSibling("tier-" + clusterId())).toUri());
+        }
         command.environment().put("KAFKA_OPTS", Stream.of("java.security.auth.login.config", "java.security.krb5.conf")
             .filter(name -> System.getProperty(name) != null).map(name -> "-D" + name + "=" + System.getProperty(name)).collect(Collectors.joining(" ")));
         asBroker = broker && settings.isBroker();

@@ -1,8 +1,11 @@
 package blumfeld.apache;
 
+import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import kafka.server.BrokerServer;
+import kafka.server.KafkaConfig;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.message.CreatePartitionsRequestData;
 import org.apache.kafka.common.message.DescribeQuorumResponseData;
@@ -35,6 +38,21 @@ class NodeView implements View {
             throw new KafkaException("Node " + node.id() + " has no listener " + listener.value());
         }
         return port;
+    }
+
+    /** Tests wait for a dynamic change in this object. The test kit asks for it all the time, but reads only what never changes. */
+    public KafkaConfig config() {
+        boolean fromKit = StackWalker.getInstance().walk(frames -> frames.map(StackWalker.StackFrame::getClassName)
+            .filter(name -> name.matches("(kafka|org\\.apache\\.kafka)\\..*") && !name.equals(BrokerServer.class.getName()))
+            .findFirst().orElse("").matches(".*(TestUtils|TestKit|ClusterInstance|Harness).*"));
+        if (!fromKit && node.servesClients()) {
+            try {
+                node.dynamicConfig.follow();
+            } catch (UncheckedIOException e) {
+                // The broker starts or stops, or admits no further connection.
+            }
+        }
+        return node.config();
     }
 
     public View socketServer() {

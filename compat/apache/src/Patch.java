@@ -34,7 +34,7 @@ public final class Patch {
         var fromConstructor = namedOneOf("config", "sharedServer", "time", "logContext", "bootstrapMetadata", "configSchema", "kafkaYammerMetrics")
             .or(nameContains("$"));
         var life = namedOneOf("startup", "shutdown", "awaitShutdown", "isShutdown", "boundPort");
-        delegate(BrokerServer.class, parts.and(not(fromConstructor)).or(life), out);
+        delegate(BrokerServer.class, parts.and(not(fromConstructor)).or(life).or(named("config")), out);
         delegate(ControllerServer.class, parts.and(not(fromConstructor)).or(life), out);
         delegate(SharedServer.class, namedOneOf("loader", "raftManager", "snapshotEmitter", "controllerServerMetrics"), out);
         new ByteBuddy().redefine(KafkaRaftClient.class).modifiers(Visibility.PUBLIC).make().saveIn(out); // a view needs a class that is not final
