@@ -14,6 +14,17 @@ import (
 	"blumfeld/protocol/batch"
 )
 
+func TestDirectoryOfAReplicaThatComesLater(t *testing.T) {
+	f := newFixture(t, "log.dirs", "/data,/more")
+	equal(t, "before the topic exists", f.move(2, "/more a 0, /more a 1, /more a 2"), []string{"a-0 e3", "a-1 e3", "a-2 e3"})
+	f.topic("a", 3)
+	for n := range int32(3) {
+		if dir, err := f.Partitions.DirOf("a", n); err != nil || dir.Path() != "/more" {
+			t.Errorf("partition %d is not in /more; error: %v", n, err)
+		}
+	}
+}
+
 func TestAlterReplicaLogDirs(t *testing.T) {
 	f := newFixture(t, "log.dirs", "/data,/more")
 	f.topic("a", 2) // one partition in each directory

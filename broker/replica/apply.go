@@ -106,8 +106,8 @@ func (s *Set) plan(image *metadata.Image, t *metadata.Topic, h *hostedTopic) (wo
 }
 
 // dirFor returns the directory of a partition. If no log of the partition was found at start, dirFor chooses the
-// directory with the fewest partitions, as Kafka does. It avoids offline and cordoned directories. It also avoids a directory without a
-// cluster id, which is perhaps the mount point of a missing disk.
+// directory that Move has asked for, or else the one with the fewest partitions, as Kafka does. It avoids offline and cordoned directories.
+// It also avoids a directory without a cluster id, which is perhaps the mount point of a missing disk.
 func (s *Set) dirFor(image *metadata.Image, topic string, partition int32) *logstore.Dir {
 	tp := topicPartition{topic, partition}
 	d := s.logDirs[tp]
@@ -126,6 +126,10 @@ func (s *Set) dirFor(image *metadata.Image, topic string, partition int32) *logs
 		d = slices.MinFunc(s.opts.Dirs, func(a, b *logstore.Dir) int {
 			return cmp.Or(unfit(a)-unfit(b), s.partitionsIn[a]-s.partitionsIn[b])
 		})
+		if wanted := s.wantedDirs[tp]; wanted != nil && unfit(wanted) == unfit(d) {
+			d = wanted
+		}
+		delete(s.wantedDirs, tp)
 		s.logDirs[tp] = d
 		s.partitionsIn[d]++
 	}

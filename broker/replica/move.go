@@ -41,11 +41,12 @@ func (m *move) stop() {
 func (s *Set) Move(topic string, partition int32, to *logstore.Dir) error {
 	s.moveMu.Lock()
 	defer s.moveMu.Unlock()
+	tp := topicPartition{topic, partition}
+	s.wantDir(tp, to)
 	p, err := s.Get(topic, partition)
 	if err != nil {
 		return err
 	}
-	tp := topicPartition{topic, partition}
 	s.mu.RLock()
 	m := s.moves[tp]
 	s.mu.RUnlock()
@@ -87,6 +88,22 @@ func (s *Set) Move(topic string, partition int32, to *logstore.Dir) error {
 	s.opts.Logger.Info("moving a replica", "topic", topic, "partition", partition, "from", log.Dir().Path(), "to", to.Path())
 	go s.runMove(ctx, tp, m)
 	return nil
+}
+
+// maxWantedDirs bounds the wishes for replicas that never come. A forgotten wish costs only a copy between two directories.
+const maxWantedDirs = 50_000
+
+// wantDir lets a replica that is not here yet begin in `to`. A reassignment names its directories before it adds the replicas.
+func (s *Set) wantDir(tp topicPartition, to *logstore.Dir) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.logDirs[tp] != nil || len(s.opts.Dirs) < 2 {
+		return
+	}
+	if s.wantedDirs == nil || len(s.wantedDirs) >= maxWantedDirs {
+		s.wantedDirs = make(map[topicPartition]*logstore.Dir)
+	}
+	s.wantedDirs[tp] = to
 }
 
 // Moves yields the partitions that are moving to d, with their future logs.

@@ -69,6 +69,7 @@ type Set struct {
 	applyMu      sync.Mutex
 	logDirs      map[topicPartition]*logstore.Dir // the directory of each log; guarded by mu
 	partitionsIn map[*logstore.Dir]int            // number of partitions in each directory; guarded by mu
+	wantedDirs   map[topicPartition]*logstore.Dir // for replicas that are not here yet; guarded by mu
 	started      bool
 	found        map[*logstore.Dir][]logstore.FoundLog // see Expect
 	holds        map[Key]Hold                          // see Expect; guarded by mu
