@@ -39,6 +39,8 @@ type Door struct {
 	pending      pendingConns
 	batches      sync.Pool // for the writes of a TLSConn
 	failures     atomic.Int64
+	logins       atomic.Int64
+	sessions     sasl.Counts
 }
 
 // CountFailedLogin notes that a TLS handshake has failed, or that a client's proof of its identity was refused.
@@ -46,6 +48,12 @@ func (d *Door) CountFailedLogin() { d.failures.Add(1) }
 
 // FailedLogins returns the number of these failures.
 func (d *Door) FailedLogins() int64 { return d.failures.Load() }
+
+// Logins returns the number of connections that have passed TLS and SASL.
+func (d *Door) Logins() int64 { return d.logins.Load() }
+
+// Sessions returns what has become of the logins with SASL.
+func (d *Door) Sessions() *sasl.Counts { return &d.sessions }
 
 // Entry is a connection that has passed the door.
 type Entry struct {
@@ -86,6 +94,9 @@ func (d *Door) Admit(ctx context.Context, nc net.Conn, versions func(*api.Reques
 		e.Conn = nc
 	}
 	e.Identity.Node = d.fromNode(e)
+	if !e.OnlyHTTP {
+		d.logins.Add(1)
+	}
 	return e, nil
 }
 

@@ -34,7 +34,7 @@ const maxFrames = 16
 const tlsHandshake = 22
 
 func (d *Door) login(ctx context.Context, nc net.Conn, encrypted bool, versions func(*api.Request) api.Reply) (Entry, error) {
-	l := &login{Door: d, nc: nc, session: &sasl.Session{Server: d.sasl, Lasts: d.isNode}, versions: versions}
+	l := &login{Door: d, nc: nc, session: &sasl.Session{Server: d.sasl, Lasts: d.isNode, Counts: &d.sessions}, versions: versions}
 	for n := range maxFrames {
 		var length [4]byte
 		if _, err := io.ReadFull(nc, length[:]); err != nil {
@@ -104,6 +104,11 @@ func (l *login) answer(frame []byte) ([]byte, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if pr.Key == kmsg.ApiVersions.Int16() && l.session.Exchanging() {
+		refusal := pr.Body.ResponseKind().(*kmsg.ApiVersionsResponse)
+		refusal.ErrorCode = l.session.Interrupt("ApiVersions").Code
+		return pr.AppendResponse(nil, refusal)
 	}
 	r := &api.Request{Request: pr, Identity: api.Identity{Principal: acl.Anonymous}, Listener: l.listener, Received: l.now(), SASL: l.session}
 	handle := api.Login

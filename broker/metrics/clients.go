@@ -38,16 +38,14 @@ func clientFamilies() []family {
 					out.addFloat(float64(r.PauseMs.Load())/1000, name)
 				}
 			}},
-		{isCounter, "failed_logins_total", "Failed TLS handshakes, and refused passwords or tokens of SASL users, also over HTTP.", listener,
-			func(s *snapshot, out series) {
-				doors := make(door.Doors)
-				if maps.Copy(doors, s.Doors); s.AddedDoors != nil {
-					maps.Copy(doors, s.AddedDoors())
-				}
-				for name, d := range doors {
-					out.add(d.FailedLogins(), name)
-				}
-			}},
+		doorCounter("logins_total", "Connections that have passed TLS and SASL, with those of other nodes.", (*door.Door).Logins),
+		doorCounter("failed_logins_total", "Failed TLS handshakes, and refused passwords or tokens of SASL users, also over HTTP.", (*door.Door).FailedLogins),
+		doorCounter("reauthentications_total", "Further SASL logins with which clients have renewed their sessions (KIP-368).",
+			func(d *door.Door) int64 { return d.Sessions().Renewed.Load() }),
+		doorCounter("failed_reauthentications_total", "Further SASL logins that were refused. They are also in `blumfeld_failed_logins_total`.",
+			func(d *door.Door) int64 { return d.Sessions().Failed.Load() }),
+		doorCounter("expired_sessions_total", "Connections that were closed, because their SASL session had expired, or their user or token was gone.",
+			func(d *door.Door) int64 { return d.Sessions().Expired.Load() }),
 		{isGauge, "certificate_expiry_timestamp_seconds", "When the first certificate in the key store of a listener expires.", listener,
 			func(s *snapshot, out series) {
 				for name, at := range s.Expiries() {
@@ -55,6 +53,19 @@ func clientFamilies() []family {
 				}
 			}},
 	}
+}
+
+// doorCounter has a series for each listener with TLS or SASL.
+func doorCounter(name, help string, value func(*door.Door) int64) family {
+	return family{isCounter, name, help, []string{"listener"}, func(s *snapshot, out series) {
+		doors := make(door.Doors)
+		if maps.Copy(doors, s.Doors); s.AddedDoors != nil {
+			maps.Copy(doors, s.AddedDoors())
+		}
+		for listener, d := range doors {
+			out.add(value(d), listener)
+		}
+	}}
 }
 
 // hangup stands for the error of a request to which the broker responds by closing the connection.

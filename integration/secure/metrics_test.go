@@ -10,6 +10,16 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
+func TestLoginsAreCounted(t *testing.T) {
+	run(t, single, func(t *testing.T, s *site) {
+		s.awaitLogin(plain.Auth{User: "bob", Pass: "guess"}.AsMechanism(), false)
+		admin := s.browser(0, "admin")
+		admin.await("/metrics", 200, `blumfeld_logins_total{listener="SECURE"} 0`+"\n")
+		s.awaitLogin(plain.Auth{User: "bob", Pass: "bob-secret"}.AsMechanism(), true)
+		admin.await("/metrics", 200, `blumfeld_logins_total{listener="SECURE"} 1`+"\n", `blumfeld_failed_reauthentications_total{listener="SECURE"} 0`)
+	})
+}
+
 func TestMetricsOfSecurity(t *testing.T) {
 	run(t, single, func(t *testing.T, s *site) {
 		admin := s.browser(0, "admin")

@@ -170,6 +170,12 @@ func TestRequestsBeforeTheLogin(t *testing.T) {
 			t.Error("a request after the handshake is answered")
 		}
 		c = s.saslConn(0)
+		rawclient.Ask[*kmsg.SASLHandshakeResponse](c, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"})
+		if r := rawclient.Ask[*kmsg.ApiVersionsResponse](c, &kmsg.ApiVersionsRequest{}); r.ErrorCode != kerr.IllegalSaslState.Code || len(r.ApiKeys) > 0 {
+			t.Errorf("ApiVersions after the handshake: error %d, %d APIs", r.ErrorCode, len(r.ApiKeys))
+		}
+		c.WaitClosed()
+		c = s.saslConn(0)
 		r := rawclient.Ask[*kmsg.SASLHandshakeResponse](c, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "GSSAPI"})
 		if r.ErrorCode != kerr.UnsupportedSaslMechanism.Code || fmt.Sprint(r.SupportedMechanisms) != "[PLAIN]" {
 			t.Errorf("an unknown mechanism: %+v", r)
@@ -204,6 +210,8 @@ func TestFurtherLogins(t *testing.T) {
 		if idle.Answered() {
 			t.Error("an expired session is answered")
 		}
+		s.browser(0, "admin").await("/metrics", 200, `blumfeld_reauthentications_total{listener="SECURE"} 1`+"\n",
+			`blumfeld_failed_reauthentications_total{listener="SECURE"} 1`+"\n", `blumfeld_expired_sessions_total{listener="SECURE"} 1`+"\n")
 	}, "listener.name.secure.plain.connections.max.reauth.ms=5000")
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -54,11 +55,19 @@ func (s Server) Names() []string { return slices.Sorted(maps.Keys(s)) }
 // maxSteps ends an exchange that would go on for ever. SCRAM and a refused token need two steps, and Kerberos up to three.
 const maxSteps = 4
 
+// Counts says what has become of sessions after their first login.
+type Counts struct {
+	Renewed, Failed atomic.Int64 // further logins
+	Expired         atomic.Int64 // sessions that were used after their end
+}
+
 // Session is the state of one connection. After an error of Handshake or Authenticate, the connection must end: see Err.
 type Session struct {
 	Server Server
 	// Lasts reports whether the session of a principal never ends, unless it begins with a delegation token. It can be nil.
 	Lasts func(principal string) bool
+	// Counts is shared by the sessions of a listener. It can be nil.
+	Counts *Counts
 
 	mechanism string
 	exchange  Exchange // not nil between the handshake and the last step
@@ -66,6 +75,7 @@ type Session struct {
 	login     *Login    // nil before the first success
 	ends      time.Time // zero: never
 	err       error
+	expired   atomic.Bool // it is in Counts.Expired
 }
 
 // Login returns the current login, or nil.
@@ -88,13 +98,20 @@ func (s *Session) Check(now time.Time) error {
 	case s.login == nil || s.exchange != nil:
 		return errors.New("a request before the end of the SASL login")
 	case !s.ends.IsZero() && now.After(s.ends):
-		return fmt.Errorf("the SASL session of %s has expired", s.login.Principal)
+		return s.expire("has expired")
 	}
 	// Deviation: in Kafka a deleted user keeps its connections, and a super user could create itself again.
 	if revoked := s.Server[s.mechanism].Revoked; revoked != nil && revoked(*s.login, now) && !s.lasts() {
-		return fmt.Errorf("the SASL session of %s has ended with its user or token", s.login.Principal)
+		return s.expire("has ended with its user or token")
 	}
 	return nil
+}
+
+func (s *Session) expire(how string) error {
+	if s.Counts != nil && !s.expired.Swap(true) {
+		s.Counts.Expired.Add(1)
+	}
+	return fmt.Errorf("the SASL session of %s %s", s.login.Principal, how)
 }
 
 func (s *Session) lasts() bool {
@@ -108,7 +125,7 @@ func (s *Session) Handshake(mechanism string) *kerr.Error {
 	case s.login != nil && s.exchange == nil && s.ends.IsZero():
 		return kerr.IllegalSaslState // the session continues
 	case s.err != nil || s.exchange != nil:
-		return s.fail(kerr.IllegalSaslState, errors.New("a handshake during a login"))
+		return s.Interrupt("a handshake")
 	case !known:
 		return s.fail(kerr.UnsupportedSaslMechanism, fmt.Errorf("the mechanism %.30q is not one of %v", mechanism, s.Server.Names()))
 	case s.login != nil && mechanism != s.mechanism:
@@ -139,6 +156,9 @@ func (s *Session) Authenticate(message []byte, now time.Time) (reply []byte, lif
 	if err != nil {
 		return nil, 0, s.fail(kerr.SaslAuthenticationFailed, fmt.Errorf("%s: %w", s.mechanism, err))
 	}
+	if s.login != nil && s.Counts != nil {
+		s.Counts.Renewed.Add(1)
+	}
 	s.login, s.exchange, s.ends = login, nil, login.Expires
 	if most := s.Server[s.mechanism].MaxSession; most > 0 && (s.ends.IsZero() || most < s.ends.Sub(now)) {
 		s.ends = now.Add(most)
@@ -152,9 +172,17 @@ func (s *Session) Authenticate(message []byte, now time.Time) (reply []byte, lif
 	return reply, max(lifetime, time.Millisecond), nil
 }
 
+// Interrupt fails a login, because the client has sent another request between its steps. The error is for the client.
+func (s *Session) Interrupt(request string) *kerr.Error {
+	return s.fail(kerr.IllegalSaslState, fmt.Errorf("%s during a login", request))
+}
+
 func (s *Session) fail(code *kerr.Error, cause error) *kerr.Error {
 	if s.exchange = nil; s.err == nil {
 		s.err = fmt.Errorf("SASL login failed: %w", cause)
+		if s.login != nil && s.Counts != nil {
+			s.Counts.Failed.Add(1)
+		}
 	}
 	return code
 }
