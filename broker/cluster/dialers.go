@@ -58,7 +58,7 @@ func newDialer(o Options, l config.NodeListener) (peer.Dialer, error) {
 		d.Security.TLS = func() (*tls.Config, error) { return o.Certificates[l.Name].Client(), nil }
 	}
 	if l.HasSASL() {
-		login, err := o.Values.ClientLogin(l.Name, l.Mechanism)
+		login, err := o.Values.NodeLogin(l)
 		if err == nil {
 			login.DialKDC = peer.Dialer{Network: o.Network}.Dial
 			d.Security.SASL, err = login.New()

@@ -82,6 +82,15 @@ func (v Values) ClientLogin(listener, mechanism string) (c login.Config, err err
 	return c, err
 }
 
+// NodeLogin is ClientLogin for a listener between nodes. A broker can work without logging in at other brokers, but not without the controllers.
+func (v Values) NodeLogin(l NodeListener) (login.Config, error) {
+	c, err := v.ClientLogin(l.Name, l.Mechanism)
+	if l.MechanismKey == SASLMechanismInterBrokerProtocol.Name() {
+		c = c.OrNoToken()
+	}
+	return c, err
+}
+
 // TokenRules returns the settings of delegation tokens.
 func (v Values) TokenRules() token.Rules {
 	return token.Rules{

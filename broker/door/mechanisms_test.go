@@ -74,6 +74,28 @@ func TestSASLSettingsThatStopTheStart(t *testing.T) {
 	}
 }
 
+func TestBrokerWithoutATokenOfItsOwn(t *testing.T) {
+	keys := filepath.Join(t.TempDir(), "keys.json")
+	if err := os.WriteFile(keys, []byte(`{"keys":[{"kty":"OKP","crv":"Ed25519","x":"O2onvM62pC1io6jQKm8Nc2UyFXcd4kOmOsBIoYtZ2ik"}]}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	broker := []string{
+		"process.roles=broker", "node.id=2", "controller.quorum.voters=1@localhost:9093", "controller.listener.names=CONTROLLER", "listeners=OUT://localhost:9092",
+		onlyBearer, "sasl.mechanism.inter.broker.protocol=OAUTHBEARER",
+		"sasl.oauthbearer.jwks.endpoint.url=file://" + keys, "sasl.oauthbearer.expected.issuer=a", "sasl.oauthbearer.expected.audience=b",
+	}
+	d, log, err := saslDoor(t, nil, append(broker, bearerLine+";")...)
+	if err != nil || !strings.Contains(log, "cannot log in at other brokers") {
+		t.Fatalf("log %q, error %v", log, err)
+	}
+	if d.isNode("") || d.isNode(nameless) {
+		t.Error("a client without a name is a node")
+	}
+	if _, _, err := saslDoor(t, nil, append(broker, bearerLine+` clientId="meant to log in";`)...); err == nil || !strings.Contains(err.Error(), "token.endpoint.url") {
+		t.Errorf("a module with options: %v", err)
+	}
+}
+
 func TestLoginsWithoutAnExchange(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "jaas.conf")
 	if err := os.WriteFile(path, []byte("out.KafkaServer { "+sasl.PlainModule+` required user_alice="a"; };`), 0o600); err != nil {

@@ -4,11 +4,13 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"slices"
 
 	"blumfeld/broker/config"
 	"blumfeld/security/acl"
+	"blumfeld/security/oauth"
 )
 
 // knowNodes tells the door of a listener between nodes under which principal this node enters the same listener of other nodes.
@@ -26,6 +28,8 @@ func (d *Door) knowNodes(o Options) error {
 			own, err := d.ownPrincipal(o.Values, l)
 			if err != nil && i >= len(used) {
 				return nil // the listener is only for admin clients
+			} else if errors.Is(err, oauth.ErrNoToken) {
+				o.Logger.Warn("this broker cannot log in at other brokers, so it cannot follow their partitions", "listener", l.Name, "err", err)
 			} else if err != nil {
 				return fmt.Errorf("this node cannot log in at other nodes with %s=%s: %w", l.MechanismKey, l.Mechanism, err)
 			}
@@ -91,7 +95,7 @@ func (d *Door) ownPrincipal(v config.Values, l config.NodeListener) (string, err
 		principal, _ := d.principalOf(d.certificates.Leaves()[0])
 		return principal, nil
 	}
-	login, err := v.ClientLogin(l.Name, l.Mechanism)
+	login, err := v.NodeLogin(l)
 	if err != nil {
 		return "", err
 	}

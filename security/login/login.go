@@ -41,6 +41,15 @@ type Config struct {
 	Tokens       oauth.Source // if set, no file or address is opened
 }
 
+// OrNoToken accepts a module of OAUTHBEARER without options and without a token endpoint, as Kafka's brokers do. Then New works, and each
+// login fails with oauth.ErrNoToken.
+func (c Config) OrNoToken() Config {
+	if c.Mechanism == sasl.OAuthBearer && c.TokenURL == "" && len(c.Module.Options) == 0 && c.Tokens == nil {
+		c.Tokens = func(context.Context, time.Time) (string, error) { return "", oauth.ErrNoToken }
+	}
+	return c
+}
+
 // FromProperties reads the keys sasl.* of a client. Without sasl.jaas.config, it takes the section KafkaClient of Java's login file.
 func FromProperties(p map[string]string, java jaas.Java) (c Config, err error) {
 	for _, key := range slices.Sorted(maps.Keys(p)) {

@@ -20,6 +20,9 @@ import (
 // Source gives a client its token. It is safe for concurrent use.
 type Source func(ctx context.Context, now time.Time) (token string, err error)
 
+// ErrNoToken is the error of a client that was given no source of tokens.
+var ErrNoToken = errors.New("OAUTHBEARER has no token: set sasl.oauthbearer.token.endpoint.url")
+
 // Subject returns a claim of a token that the caller trusts. It checks nothing.
 func Subject(token, claim string) (string, error) {
 	claims := make(jwt.MapClaims)
