@@ -9,6 +9,7 @@ import java.util.Properties;
 import java.util.concurrent.CompletableFuture;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.message.ApiVersionsRequestData;
+import org.apache.kafka.common.metrics.Metrics;
 import org.apache.kafka.coordinator.group.GroupConfig;
 import org.apache.kafka.metadata.BrokerState;
 
@@ -21,15 +22,18 @@ final class BrokerView extends NodeView {
     public void startup() throws IOException, InterruptedException {
         node.startBroker();
         Features.applyOnce(node);
+        Fixtures.grant(this);
+        MetricsView.register(node);
         catchUp();
     }
 
     public void shutdown() throws IOException, InterruptedException {
         node.stopBroker();
+        MetricsView.unregister(node);
     }
 
     public void shutdown(Duration timeout) throws IOException, InterruptedException {
-        node.stopBroker();
+        shutdown();
     }
 
     public void awaitShutdown() throws InterruptedException {
@@ -44,6 +48,10 @@ final class BrokerView extends NodeView {
 
     public BrokerState brokerState() {
         return node.servesClients() ? BrokerState.RUNNING : BrokerState.NOT_RUNNING;
+    }
+
+    public Metrics metrics() {
+        return MetricsView.ofLogins(node);
     }
 
     public View logManager() {

@@ -24,7 +24,7 @@ import scala.jdk.javaapi.CollectionConverters;
 final class Settings {
     /** The name of the views' listener, user and client. */
     static final String OBSERVER = "OBSERVER";
-    private static final String BUILDER = "principal.builder.class";
+    static final String BUILDER = "principal.builder.class";
 
     final Map<String, Integer> ports = new HashMap<>();
     final List<LoginProxy.Route> routes = new ArrayList<>();
@@ -32,6 +32,7 @@ final class Settings {
     String observerUser;
 
     private final Properties properties = new Properties();
+    private final Properties builders;
     private final SharedServer shared;
     private final KafkaConfig config;
     private final List<String> listeners = new ArrayList<>();
@@ -42,6 +43,8 @@ final class Settings {
         this.shared = shared;
         config = shared.brokerConfig();
         config.originals().forEach((key, value) -> properties.put(key, text(value)));
+        Fixtures.translate(properties);
+        builders = (Properties) properties.clone();
         config.effectiveListenerSecurityProtocolMap().forEach((name, protocol) -> protocols.put(name.value(), protocol.name));
         Map<String, String> ownProtocols = Map.copyOf(protocols);
         for (Endpoint listener : CollectionConverters.asJava(config.listeners())) {
@@ -104,14 +107,14 @@ final class Settings {
 
     /** Returns the test's own principal builder, or null. The node does not get it. */
     private KafkaPrincipalBuilder builder(String listener) {
-        Object name = config.originals().getOrDefault(prefix(listener) + BUILDER, config.originals().get(BUILDER));
-        if (name == null || text(name).endsWith(".DefaultKafkaPrincipalBuilder")) {
+        String name = builders.getProperty(prefix(listener) + BUILDER, builders.getProperty(BUILDER));
+        if (name == null || name.endsWith(".DefaultKafkaPrincipalBuilder")) {
             return null;
         }
         properties.remove(BUILDER);
         properties.remove(prefix(listener) + BUILDER);
         try {
-            return Utils.newInstance(text(name), KafkaPrincipalBuilder.class);
+            return Utils.newInstance(name, KafkaPrincipalBuilder.class);
         } catch (ClassNotFoundException e) {
             throw new IllegalArgumentException(e);
         }
@@ -142,6 +145,7 @@ final class Settings {
     private void acceptAnyUser(String listener) {
         protocols.put(listener, "SASL_PLAINTEXT");
         properties.put(prefix(listener) + "sasl.enabled.mechanisms", "OAUTHBEARER");
+        properties.put(prefix(listener) + "oauthbearer.connections.max.reauth.ms", "0"); // behind the proxy, a client knows of no session
         properties.put(prefix(listener) + "oauthbearer.sasl.jaas.config",
             "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=\"" + OBSERVER + "\";");
     }
