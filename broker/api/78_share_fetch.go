@@ -132,14 +132,17 @@ func (o *shareFetchOp) fail(err error) Reply {
 // open opens the session of a member, and gives the member its first records. The session ends with ctx, which is the context of the
 // connection.
 func (o *shareFetchOp) open(ctx context.Context, group, member string, asked []leader.Wanted) Reply {
-	session, wanted, err := o.d.Shares.Open(ctx, group, member, asked)
-	if err != nil {
-		// The client would try again immediately, so wait before the answer.
-		backoff.Sleep(ctx, o.fetch.Deadline.Sub(o.d.Now()))
-		return o.fail(err)
+	for pause := (backoff.Backoff{Min: 10 * time.Millisecond, Max: time.Second}); ; {
+		session, wanted, err := o.d.Shares.Open(ctx, group, member, asked)
+		if err == nil {
+			o.d.Shares.Fetch(&o.fetch, session, o.r.faults.beforeShareFetch(&o.fetch, wanted))
+			return o.wait(ctx)
+		}
+		// The client would try again immediately, so wait before the answer. Meanwhile the end of a closed connection can make room.
+		if left := o.fetch.Deadline.Sub(o.d.Now()); left <= 0 || !backoff.Sleep(ctx, min(pause.Next(), left)) {
+			return o.fail(err)
+		}
 	}
-	o.d.Shares.Fetch(&o.fetch, session, o.r.faults.beforeShareFetch(&o.fetch, wanted))
-	return o.wait(ctx)
 }
 
 // wait waits for records, at most until the deadline of the request. Then it waits until the acknowledgements are saved, and finishes the

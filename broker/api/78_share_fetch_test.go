@@ -3,6 +3,7 @@ package api
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -183,6 +184,29 @@ func TestShareSessions(t *testing.T) {
 			equal(t, "too many sessions", got, "e133")
 		}
 	}
+}
+
+// The request of a client can overtake the end of the session on its previous connection.
+func TestShareFetchWaitsForRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newShareFixture(t)
+		topic := f.topic("t", 1).ID
+		var last *shareMember
+		for _, id := range []string{"a", "b", "c", "d", "e"} {
+			last = f.member("g", id)
+			last.fetch(topic, 0)
+		}
+		began := time.Now()
+		equal(t, "without room", short(f.member("g", "f").fetch(topic, 0)), "e133")
+		equal(t, "time until the refusal", time.Since(began), time.Minute)
+
+		f.append("t", 0, 1)
+		got := make(chan string)
+		go func() { got <- short(f.member("g", "f").fetch(topic, 0)) }()
+		synctest.Wait()
+		last.disconnect()
+		equal(t, "after the end of a session", <-got, "0: 0-0 x1 (1 records)")
+	})
 }
 
 // A member waits until there are records: new ones, or records that another member releases.
