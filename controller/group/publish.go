@@ -86,9 +86,6 @@ func (p *publication) ClassicGroup(id string, s *Snapshot) {
 
 // publish notes the state of a group in the store. The state is nil if the store has no classic group with this id.
 func (s *core) publish(p *partition, id string, state *Snapshot) {
-	if state != nil && state.ProtocolType == "" { // the group has never had members
-		state = nil
-	}
 	if p.published.inLog[id] != fingerprint(state) {
 		s.mustPublish(p, id, state)
 	} else if state != nil || p.published.waiting[id] != nil { // a tombstone from publishDeleted keeps waiting
@@ -101,6 +98,9 @@ func (s *core) publishLoaded(g *group) {
 	var state *Snapshot
 	if k, ok := g.kind.(*classicKind); ok {
 		state = k.Snapshot()
+		if state.ProtocolType == "" && g.partition.published.inLog[g.id] != fingerprint(state) {
+			state = nil // as in Kafka, a group that has only committed offsets has no record
+		}
 	}
 	s.publish(g.partition, g.id, state)
 }

@@ -82,8 +82,16 @@ func TestRecordsOfGroups(t *testing.T) {
 	d, cl := newDisk(), newClock()
 	l := &groupLog{memLog: d.log}
 	c := open(t, d, cl, l.use)
+	first := consumerJoin("new", "client", "", "t")
+	wantError(t, "first request", await(t, c.Join(first)).Err, kerr.MemberIDRequired)
+	l.want(t, c, "the first JoinGroup", "new 0 0")
+	c = open(t, d, cl, l.use)
+	l.want(t, c, "a restart before the first member")
+	wantError(t, "deletion", await(t, c.Delete([]string{"new"}))["new"], nil)
+	l.want(t, c, "the deletion of the new group", "new deleted")
+
 	member := stableGroup(t, c, cl, "g", "t")
-	l.want(t, c, "the first rebalance", "g 1 1")
+	l.want(t, c, "the first rebalance", "g 0 0", "g 1 1")
 	c = open(t, d, cl, l.use)
 	l.want(t, c, "a restart")
 	leaveGroup(t, c, member)
@@ -96,7 +104,7 @@ func TestRecordsOfGroups(t *testing.T) {
 	l.want(t, c, "the deletion of a group without members", "simple deleted")
 
 	c, _, r := staticReaderIn(t, d, cl, l.use)
-	l.want(t, c, "a new group", "g 1 1")
+	l.want(t, c, "a new group", "g 0 0", "g 1 1")
 	r.MemberID = ""
 	wantError(t, "static member", await(t, c.Join(r)).Err, nil)
 	l.want(t, c, "a static member has got a new id", "g 1 1")
@@ -143,7 +151,7 @@ func TestRecordsOfLargeGroups(t *testing.T) {
 	l := &groupLog{memLog: d.log}
 	c := open(t, d, cl, l.use)
 	member := stableGroup(t, c, cl, "g", "t")
-	l.want(t, c, "a small group", "g 1 1")
+	l.want(t, c, "a small group", "g 0 0", "g 1 1")
 	large := func() { wantError(t, "rebalance", rebalance(t, c, member, noise(1, 64<<10), noise(2, 64<<10)), nil) }
 	large()
 	l.want(t, c, "the first large state", "g 2 1")
@@ -177,7 +185,7 @@ func TestRecordAfterFailedWrite(t *testing.T) {
 	member := stableGroup(t, c, cl, "g", "t")
 	fail.Store(true)
 	wantError(t, "rebalance", rebalance(t, c, member, nil, nil), kerr.CoordinatorNotAvailable)
-	l.want(t, c, "a write that was applied", "g 1 1", "g 2 1")
+	l.want(t, c, "a write that was applied", "g 0 0", "g 1 1", "g 2 1")
 }
 
 // TestRecordsOfOlderGroups loads more groups without a record than one turn appends.
