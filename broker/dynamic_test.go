@@ -274,7 +274,7 @@ func testAssignmentInterval(t *testing.T) {
 
 	for _, member := range []string{"a", "b"} {
 		req := kmsg.NewPtrShareGroupHeartbeatRequest()
-		req.Version, req.GroupID, req.MemberID, req.SubscribedTopicNames = 1, "shares", member, []string{"t"}
+		req.Version, req.GroupID, req.MemberID, req.SubscribedTopicNames = 1, "shares", member, []string{"missing"}
 		if a := ask[*kmsg.ShareGroupHeartbeatResponse](c, req); a.ErrorCode != 0 || a.MemberEpoch != 2 {
 			t.Errorf("member %s of a share group gets error %d and epoch %d, want epoch 2", member, a.ErrorCode, a.MemberEpoch)
 		}

@@ -19,9 +19,9 @@ import (
 // subscribe with a regular expression. Package controller/group/consumer explains the protocol.
 //
 // Deviations:
-//   - The broker resolves a regular expression before it answers. Kafka resolves it in the background, so its first response has no partitions.
+//   - If a member changes to a new regular expression, the broker resolves it before it answers. Kafka resolves it in the background.
 //   - While a member waits for partitions that another member has to release, the response asks it to send the next
-//     heartbeat sooner than the configured interval. Kafka always asks for the configured interval.
+//     heartbeat sooner than the configured interval, unless the group has classic members. Kafka always asks for the configured interval.
 //   - A group can also have members with the classic protocol. Their heartbeats can begin a new assignment too. In Kafka only a member with
 //     the consumer protocol can begin it. So the partitions of a member that has left wait longer for a new owner.
 //   - A member can join with only its subscription: without a rebalance timeout, and without the empty list of its partitions. librdkafka does this
@@ -53,7 +53,7 @@ func consumerGroupHeartbeat(_ context.Context, d *Deps, r *Request) Reply {
 			a.Err = kerr.NotCoordinator
 		}
 		if a.Err = d.forMember(a.Err, in.MemberEpoch); a.Err != nil {
-			out.ErrorCode, out.ErrorMessage = code(a.Err), message(a.Err)
+			out.ErrorCode, out.ErrorMessage = code(a.Err), groupMessage(a.Err)
 			return out
 		}
 		out.MemberID, out.MemberEpoch, out.HeartbeatIntervalMillis = &a.MemberID, a.Epoch, int32(a.Interval.Milliseconds())

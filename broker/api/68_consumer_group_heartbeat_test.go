@@ -71,6 +71,17 @@ func TestConsumerGroupHeartbeatErrors(t *testing.T) {
 	equal(t, "error if the protocol is off", ask[*kmsg.ConsumerGroupHeartbeatResponse](off, consumerBeat(1, "g", "m")).ErrorCode, 35)
 }
 
+func TestHeartbeatsAtWrongCoordinator(t *testing.T) {
+	f := newFixture(t)
+	f.topic("a", 1)
+	consumer := ask[*kmsg.ConsumerGroupHeartbeatResponse](f, consumerBeat(1, "g", "m"))
+	equal(t, "consumer group", fmt.Sprintf("e%d %s", consumer.ErrorCode, text(consumer.ErrorMessage)), "e16 null")
+	share := ask[*kmsg.ShareGroupHeartbeatResponse](f, shareBeat("g", "m"))
+	equal(t, "share group", fmt.Sprintf("e%d %s", share.ErrorCode, text(share.ErrorMessage)), "e16 null")
+	streams := ask[*kmsg.StreamsGroupHeartbeatResponse](f, wordCountBeat(1, "g"))
+	equal(t, "streams group", fmt.Sprintf("e%d %s", streams.ErrorCode, text(streams.ErrorMessage)), "e16 null")
+}
+
 // TestJoinWithOnlySubscription sends the request with which librdkafka joins again after unsubscribe() during a rebalance. It also lacks the
 // instance id of a static member.
 func TestJoinWithOnlySubscription(t *testing.T) {

@@ -59,7 +59,7 @@ func describeConsumerGroup(d *Deps, r *Request, image *metadata.Image, name stri
 	}
 	found := d.Groups.DescribeConsumers(name)
 	if found.Err != nil {
-		g.ErrorCode, g.ErrorMessage = code(found.Err), message(found.Err)
+		g.ErrorCode, g.ErrorMessage = code(found.Err), groupMessage(found.Err)
 		return g
 	}
 	for _, m := range found.Members {

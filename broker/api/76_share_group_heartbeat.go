@@ -34,7 +34,7 @@ func shareGroupHeartbeat(_ context.Context, d *Deps, r *Request) Reply {
 			a.Err = kerr.NotCoordinator
 		}
 		if a.Err = d.forMember(a.Err, in.MemberEpoch); a.Err != nil {
-			out.ErrorCode, out.ErrorMessage = code(a.Err), message(a.Err)
+			out.ErrorCode, out.ErrorMessage = code(a.Err), groupMessage(a.Err)
 			return out
 		}
 		out.MemberID, out.MemberEpoch, out.HeartbeatIntervalMillis = &a.MemberID, a.Epoch, int32(a.Interval.Milliseconds())

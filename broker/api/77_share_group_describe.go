@@ -44,7 +44,7 @@ func describeShareGroup(d *Deps, r *Request, image *metadata.Image, name string)
 	}
 	found := d.Groups.DescribeShares(name)
 	if found.Err != nil {
-		g.ErrorCode, g.ErrorMessage = code(found.Err), message(found.Err)
+		g.ErrorCode, g.ErrorMessage = code(found.Err), groupMessage(found.Err)
 		return g
 	}
 	for _, m := range found.Members {

@@ -46,7 +46,7 @@ func streamsGroupHeartbeat(_ context.Context, d *Deps, r *Request) Reply {
 			a.Err = kerr.NotCoordinator
 		}
 		if a.Err = d.forMember(a.Err, in.MemberEpoch); a.Err != nil {
-			out.ErrorCode, out.ErrorMessage = code(a.Err), message(a.Err)
+			out.ErrorCode, out.ErrorMessage = code(a.Err), groupMessage(a.Err)
 			return answer(out)
 		}
 		var denied []string

@@ -53,7 +53,7 @@ func describeStreamsGroup(d *Deps, r *Request, image *metadata.Image, name strin
 	}
 	found := d.Groups.DescribeStreams(name)
 	if found.Err != nil {
-		g.ErrorCode, g.ErrorMessage = code(found.Err), message(found.Err)
+		g.ErrorCode, g.ErrorMessage = code(found.Err), groupMessage(found.Err)
 		return g
 	}
 	if !r.seesAll(topologyTopics(found.Topology.Subtopologies)) {

@@ -90,6 +90,7 @@ func TestRegularExpressionNeedsDescribe(t *testing.T) {
 			slices.Sort(names)
 			return fmt.Sprint(names)
 		}
+		equal(t, "with the first answer", assigned(), "[]")
 		equal(t, "at first", assigned(), "[a-open]")
 		f.allow(acl.Describe, acl.Topic("a-closed"))
 		wait.Pass(5 * time.Second)

@@ -53,6 +53,17 @@ func message(err error) *string {
 	return new(cutText(text))
 }
 
+// groupMessage is message for an error of the group coordinator. As in Kafka, an error that only sends the client to another coordinator, or makes
+// it wait, has no message.
+func groupMessage(err error) *string {
+	for _, plain := range []error{kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress} {
+		if errors.Is(err, plain) && err.Error() == plain.Error() {
+			return nil
+		}
+	}
+	return message(err)
+}
+
 // cutText cuts a text that is too long for a response. Such a text can contain many names from a request.
 func cutText(text string) string {
 	if len(text) <= math.MaxInt16 {

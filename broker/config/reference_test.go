@@ -126,10 +126,8 @@ func differences() (all []difference) {
 			"The folder is `$XDG_DATA_HOME/blumfeld` if that variable is set, and `~/Library/Application Support/blumfeld` on a Mac."},
 		difference{QueuedMaxRequestBytes.Name(), "an eighth of the memory", "Without a limit, a few clients with large requests can use up " +
 			"the memory of the machine or container. The default is at least `socket.request.max.bytes`."})
-	for _, k := range []BrokerKey[int]{GroupConsumerAssignmentIntervalMs, GroupShareAssignmentIntervalMs, GroupStreamsAssignmentIntervalMs} {
-		all = append(all, difference{k.Name(), "1 for each member, at most 1000",
-			"With Kafka's default, a new member of a small group can wait a second for its partitions. DescribeConfigs still shows 1000."})
-	}
+	all = append(all, difference{GroupStreamsAssignmentIntervalMs.Name(), "1 for each member, at most 1000",
+		"With Kafka's default, a new member of a small group can wait a second for its tasks. DescribeConfigs still shows 1000."})
 	slices.SortFunc(all, func(a, b difference) int { return cmp.Compare(a.key, b.key) })
 	return all
 }

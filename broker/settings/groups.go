@@ -20,7 +20,7 @@ func (l *Live) ConsumerGroups() func(string) *group.ConsumerConfig {
 		return &group.ConsumerConfig{
 			Session:    config.Millis(config.ConsumerSessionTimeoutMs.Of(v, own)),
 			Heartbeat:  config.Millis(config.ConsumerHeartbeatIntervalMs.Of(v, own)),
-			Assignment: assignmentInterval(config.ConsumerAssignmentIntervalMs, v, own),
+			Assignment: config.Millis(config.ConsumerAssignmentIntervalMs.Of(v, own)),
 			MaxSize:    size,
 			Assignors:  assignors,
 		}
@@ -34,7 +34,7 @@ func (l *Live) ShareGroups() func(string) *group.ShareConfig {
 		return &group.ShareConfig{
 			Session:    config.Millis(config.ShareSessionTimeoutMs.Of(v, own)),
 			Heartbeat:  config.Millis(config.ShareHeartbeatIntervalMs.Of(v, own)),
-			Assignment: assignmentInterval(config.ShareAssignmentIntervalMs, v, own),
+			Assignment: config.Millis(config.ShareAssignmentIntervalMs.Of(v, own)),
 			MaxSize:    size,
 		}
 	})

@@ -162,10 +162,9 @@ func (k *consumerKind) retentionStart(topic string, committed time.Time) (from t
 	return committed, !k.Subscribes(topic)
 }
 
-// DefaultConsumerConfig returns Apache Kafka's defaults, except for the assignment interval. Kafka's default is 1 s. Here the interval
-// is not set, so it depends on the number of members, as the method Pause of package membership describes.
+// DefaultConsumerConfig returns Apache Kafka's defaults.
 func DefaultConsumerConfig() ConsumerConfig {
-	return ConsumerConfig{Session: 45 * time.Second, Heartbeat: 5 * time.Second, Assignment: -1, MaxSize: 1<<31 - 1, Assignors: []string{"uniform", "range"}}
+	return ConsumerConfig{Session: 45 * time.Second, Heartbeat: 5 * time.Second, Assignment: time.Second, MaxSize: 1<<31 - 1, Assignors: []string{"uniform", "range"}}
 }
 
 // noTopics is a cluster without topics.

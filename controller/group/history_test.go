@@ -67,6 +67,7 @@ func (a *actor) open() {
 		withStreams(o)
 		o.Logger = slog.New(slog.NewTextHandler(&a.warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
 		o.Topics = func() Topics { return &a.topics }
+		o.Consumers = func(string) *ConsumerConfig { c := DefaultConsumerConfig(); c.Assignment = 0; return &c }
 	})
 }
 

@@ -205,7 +205,7 @@ type noShareStates struct{}
 func (noShareStates) Initialize(context.Context, string, int32, []ShareStart) error { return nil }
 func (noShareStates) Delete(context.Context, string, SharePartitions) error         { return nil }
 
-// DefaultShareConfig returns Apache Kafka's defaults, except for the assignment interval; see DefaultConsumerConfig.
+// DefaultShareConfig returns Apache Kafka's defaults.
 func DefaultShareConfig() ShareConfig {
-	return ShareConfig{Session: 45 * time.Second, Heartbeat: 5 * time.Second, Assignment: -1, MaxSize: 200}
+	return ShareConfig{Session: 45 * time.Second, Heartbeat: 5 * time.Second, Assignment: time.Second, MaxSize: 200}
 }

@@ -122,7 +122,7 @@ func (k *streamsKind) retentionStart(topic string, committed time.Time) (from ti
 	return committed, !k.Subscribes(topic)
 }
 
-// DefaultStreamsConfig returns Apache Kafka's defaults, except for the assignment interval; see DefaultConsumerConfig.
+// DefaultStreamsConfig returns Apache Kafka's defaults, except for the assignment interval; see the method Pause of package membership.
 func DefaultStreamsConfig() StreamsConfig {
 	return StreamsConfig{Session: 45 * time.Second, Heartbeat: 5 * time.Second, Initial: 3 * time.Second, Assignment: -1, MaxSize: 1<<31 - 1,
 		Settings: streams.Settings{OffsetInterval: time.Minute, RecoveryLag: 10_000}}

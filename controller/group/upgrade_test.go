@@ -166,6 +166,7 @@ func TestLeaderAfterDowngrade(t *testing.T) {
 		static.InstanceID = new("i")
 		mustBeat(t, c, static)
 		// Another member is the first one of the classic group. It has no partitions, so the consumer group becomes Stable.
+		cl.advance(c, time.Second) // the end of the pause after the last target
 		other := consumerJoin("g", "a", "a", "none")
 		generation := await(t, c.Join(other)).Generation
 		mustBeat(t, c, beat848("g", "n", 2))

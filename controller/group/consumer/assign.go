@@ -25,16 +25,14 @@ func (g *Group) preferredAssignor(cfg *Config) string {
 	return best
 }
 
-// nextTarget returns the end of the pause after the last target. Before this time, only an urgent change gets a new target.
+// nextTarget returns the end of the pause after the last target.
 func (g *Group) nextTarget(cfg *Config) time.Time {
 	return g.assignedAt.Add(g.members.Pause(cfg.Assignment))
 }
 
-// assignIfDue computes a new target if the group has a new epoch, and the pause after the last target is over. An urgent change waits for the end
-// of the pause only if the administrator has set group.consumer.assignment.interval.ms.
-func (g *Group) assignIfDue(topics Topics, cfg *Config, now time.Time, urgent bool) {
-	due := urgent && cfg.Assignment < 0 || !now.Before(g.nextTarget(cfg))
-	if due && g.head.AssignmentEpoch < g.head.Epoch {
+// assignIfDue computes a new target if the group has a new epoch, and the pause after the last target is over.
+func (g *Group) assignIfDue(topics Topics, cfg *Config, now time.Time) {
+	if g.head.AssignmentEpoch < g.head.Epoch && !now.Before(g.nextTarget(cfg)) {
 		g.assign(topics, cfg, now)
 	}
 }

@@ -69,14 +69,7 @@ func (g *Group) assignsAll(topics Topics) bool {
 }
 
 // OnlyClassic reports whether the group has members, and all of them are classic. Then the group can become a classic group.
-func (g *Group) OnlyClassic() bool {
-	for m := range g.members.All() {
-		if m.Classic == nil {
-			return false
-		}
-	}
-	return !g.Empty()
-}
+func (g *Group) OnlyClassic() bool { return !g.Empty() && g.classics == g.Size() }
 
 // CheckJoin returns an error if a classic member must not join. All classic members need a common protocol, because the group can become a
 // classic group again.
@@ -141,7 +134,7 @@ func (g *Group) ClassicHeartbeat(r *classic.Sender, topics Topics, cfg *Config, 
 	}
 	g.beginSession(m, false, cfg, now)
 	g.lookForNewTopics(topics, now)
-	g.assignIfDue(topics, cfg, now, false)
+	g.assignIfDue(topics, cfg, now)
 	if m = g.members.Get(m.ID); m.Epoch == g.head.AssignmentEpoch && (m.State == Settled || m.State == Waiting && g.waits(m)) {
 		return nil
 	}

@@ -28,6 +28,7 @@ type Group struct {
 	owners     map[Partition]string // the member that has the partition in Assigned or Revoked
 	names      map[string]int       // subscribed topics, with the number of members that name them
 	patterns   map[string]*pattern  // subscribed regular expressions
+	classics   int                  // the number of classic members
 	seen       int64                // the revision of the topics in the last comparison with Head.Metadata
 	lookAt     time.Time            // the group does not look for new topics again before this time
 	assignedAt time.Time            // time of the last call of `assign`; zero: the next call need not wait
@@ -104,6 +105,9 @@ func (g *Group) index(m *Member, delta int) {
 		if g.names[t] += delta; g.names[t] == 0 {
 			delete(g.names, t)
 		}
+	}
+	if m.Classic != nil {
+		g.classics += delta
 	}
 	if m.Pattern != "" {
 		if g.patterns[m.Pattern] == nil {

@@ -72,13 +72,12 @@ func (g *Group) Heartbeat(r *Heartbeat, topics Topics, cfg *Config, now time.Tim
 	if err != nil {
 		return Answer{}, err
 	}
-	urgent := false
-	if known := g.members.Get(old.ID) != nil; !known || m != old || r.replaces(old) {
+	known := g.members.Get(old.ID) != nil
+	if !known || m != old || r.replaces(old) {
 		preferred := g.preferredAssignor(cfg)
 		g.admit(old, m, r)
 		if p := g.patterns[m.Pattern]; expression != nil {
-			p.heard, p.sees = true, r.Sees
-			p.resolve(expression, topics)
+			p.expression = expression
 		}
 		resubscribed := m.Pattern != old.Pattern || !slices.Equal(m.Topics, old.Topics)
 		reassign := resubscribed || g.preferredAssignor(cfg) != preferred
@@ -93,11 +92,12 @@ func (g *Group) Heartbeat(r *Heartbeat, topics Topics, cfg *Config, now time.Tim
 		case reassign:
 			g.members.Note(m, grouphistory.Rebalance, grouphistory.SettingsChanged, r.Reason)
 		}
-		urgent = resubscribed && (known || r.Classic != nil) // a new classic member would learn of a target that is computed later only with its next Heartbeat
 	}
 	g.hear(m.Pattern, r.Sees)
 	g.lookForNewTopics(topics, now)
-	g.assignIfDue(topics, cfg, now, urgent)
+	if known || expression == nil { // as in Kafka, a member that joins with a new expression gets its topics with a later answer
+		g.assignIfDue(topics, cfg, now)
+	}
 	before := g.members.Get(r.MemberID)
 	after := before.moveTo(g.head.AssignmentEpoch, g.owners, r.Owned)
 	if r.RevokeBy != "" {
@@ -139,15 +139,18 @@ func samePartitions(a, b Owned) bool {
 	return maps.EqualFunc(a, b, func(int32, int32) bool { return true })
 }
 
-// interval returns the time until the next heartbeat. A member that waits for partitions, or for a new target, asks again soon.
+// interval returns the time until the next heartbeat. A member that waits for partitions, or for a new target, asks again soon. Only while
+// the group changes its protocol, a member that waits for partitions keeps the configured interval, as in Kafka.
 func (g *Group) interval(m *Member, cfg *Config, now time.Time) time.Duration {
 	switch {
-	case m.State == Waiting:
+	case m.State == Waiting && g.classics == 0:
 		return g.members.Soon(0, cfg.Heartbeat)
-	case g.head.AssignmentEpoch < g.head.Epoch:
-		return g.members.Soon(g.nextTarget(cfg).Sub(now), cfg.Heartbeat)
+	case g.head.AssignmentEpoch == g.head.Epoch:
+		return cfg.Heartbeat
+	case now.Before(g.nextTarget(cfg)): // not the rest of the pause, so that a repeated request gets the same answer
+		return g.members.Soon(cfg.Assignment/4, cfg.Heartbeat)
 	}
-	return cfg.Heartbeat
+	return g.members.Soon(0, cfg.Heartbeat)
 }
 
 // defaultRebalanceMs is the rebalance timeout of a member that has never sent one. It is the clients' default of max.poll.interval.ms.

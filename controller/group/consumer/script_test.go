@@ -70,7 +70,7 @@ func (p *player) reset() {
 }
 
 func testConfig() *Config {
-	return &Config{Session: 45 * time.Second, Heartbeat: 5 * time.Second, Assignment: -1, MaxSize: 1 << 30, Assignors: []string{"uniform", "range"}}
+	return &Config{Session: 45 * time.Second, Heartbeat: 5 * time.Second, Assignment: time.Second, MaxSize: 1 << 30, Assignors: []string{"uniform", "range"}}
 }
 
 func (p *player) run(c *script.Command) {

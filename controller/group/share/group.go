@@ -62,6 +62,9 @@ type Group struct {
 	names      map[string]int        // subscribed topics, with the number of members that name them
 	view       view
 	assignedAt time.Time // time of the last call of `assign`; zero: the next call need not wait
+
+	lacksStates bool // at the last heartbeat, a subscribed partition had no state
+	incomplete  bool // the same at the last call of `assign`
 }
 
 // New returns a group without members. As in Kafka, its first member begins epoch 2. If a group with this id was deleted, stateEpoch must be higher

@@ -66,7 +66,10 @@ func (g *Group) Heartbeat(r *Heartbeat, topics Topics, cfg *Config, now time.Tim
 	g.claimTopics(updated.Topics, topics)
 	resubscribed := !slices.Equal(updated.Topics, old.Topics)
 	g.look(topics)
-	moved := g.head.AssignmentEpoch == g.head.Epoch && g.head.Metadata != g.view.hash
+	// As in Kafka, new partitions begin an epoch when they appear, and again when they have their states.
+	appeared := len(g.view.missing) > 0 && !g.lacksStates
+	g.lacksStates = len(g.view.missing) > 0
+	moved := g.head.AssignmentEpoch == g.head.Epoch && (appeared || g.head.Metadata != g.view.hash)
 	if resubscribed || moved {
 		g.nextEpoch()
 	}
@@ -78,9 +81,9 @@ func (g *Group) Heartbeat(r *Heartbeat, topics Topics, cfg *Config, now time.Tim
 	case moved:
 		g.members.Note(nil, grouphistory.Rebalance, grouphistory.TopicsChanged, "")
 	}
-	g.assignIfDue(topics, cfg, now, resubscribed && !joins)
+	g.assignIfDue(topics, cfg, now)
 	m := g.members.Get(r.MemberID)
-	if m.Epoch != g.head.AssignmentEpoch || resubscribed {
+	if m.Epoch != g.head.AssignmentEpoch || resubscribed || moved {
 		m = m.moveTo(g.head.AssignmentEpoch, g.targets[m.ID], topics)
 		g.replace(m.ID, m)
 	}
@@ -93,7 +96,7 @@ func (g *Group) Heartbeat(r *Heartbeat, topics Topics, cfg *Config, now time.Tim
 	g.members.BeginSession(m.ID, now.Add(cfg.Session))
 	a := Answer{MemberID: m.ID, Epoch: m.Epoch, Interval: cfg.Heartbeat}
 	switch {
-	case len(g.view.missing) > 0:
+	case g.lacksStates:
 		a.Interval = g.members.Soon(0, cfg.Heartbeat)
 	case g.head.AssignmentEpoch < g.head.Epoch:
 		a.Interval = g.members.Soon(g.nextTarget(cfg).Sub(now), cfg.Heartbeat)
@@ -183,15 +186,17 @@ func (m *Member) moveTo(epoch int32, target Partitions, topics Topics) *Member {
 	return &n
 }
 
-// nextTarget returns the end of the pause after the last target. Before this time, only an urgent change gets a new target.
+// nextTarget returns the end of the pause after the last target.
 func (g *Group) nextTarget(cfg *Config) time.Time {
 	return g.assignedAt.Add(g.members.Pause(cfg.Assignment))
 }
 
-// assignIfDue computes a new target if the group has a new epoch, and the pause after the last target is over. An urgent change waits for the end
-// of the pause only if the administrator has set group.share.assignment.interval.ms.
-func (g *Group) assignIfDue(topics Topics, cfg *Config, now time.Time, urgent bool) {
-	due := urgent && cfg.Assignment < 0 || !now.Before(g.nextTarget(cfg))
+// assignIfDue computes a new target if the group has a new epoch, and the pause after the last target is over.
+//
+// Deviation: a target that had to leave out partitions is completed as soon as they have their states. Otherwise the first member of each group
+// would wait for the whole pause.
+func (g *Group) assignIfDue(topics Topics, cfg *Config, now time.Time) {
+	due := g.incomplete && !g.lacksStates || !now.Before(g.nextTarget(cfg))
 	if due && g.head.AssignmentEpoch < g.head.Epoch {
 		g.assign(topics, now)
 	}
@@ -213,4 +218,5 @@ func (g *Group) assign(topics Topics, now time.Time) {
 		g.targets[list[i].ID] = target
 	}
 	g.head.AssignmentEpoch, g.head.Metadata, g.assignedAt, g.changed = g.head.Epoch, g.view.hash, now, true
+	g.incomplete = g.lacksStates
 }

@@ -45,7 +45,7 @@ type player struct {
 
 func (p *player) reset() {
 	p.g, p.topics, p.stored = New("g", 1), grouptest.Topics{}, make(grouptest.Members[Member])
-	p.cfg = Config{Session: 45 * time.Second, Heartbeat: 5 * time.Second, Assignment: -1, MaxSize: 200}
+	p.cfg = Config{Session: 45 * time.Second, Heartbeat: 5 * time.Second, Assignment: time.Second, MaxSize: 200}
 }
 
 func (p *player) run(c *script.Command) {
