@@ -214,6 +214,7 @@ func TestClusterFeatures(t *testing.T) {
 // TestClusterFeaturesChange would disturb the other tests of a shared cluster.
 func TestClusterFeaturesChange(t *testing.T) {
 	eachOwn(t, func(t *testing.T, c *target) {
+		c.cluster("features upgrade kraft.version --yes").want(0) // it is 0 with controller.quorum.voters
 		c.cluster("features downgrade share.version=0 streams.version=0 --yes").want(0)
 		for _, address := range c.brokers {
 			c.awaitCluster("features -b "+address, 0, `^share.version +0 `)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/integration/rawclient"
 	"blumfeld/integration/wait"
@@ -54,7 +53,7 @@ func TestResponsesAboutStoppedReplicas(t *testing.T) {
 		awaitShown(t, "5 [2 3] []", inMetadata(1))
 
 		rawclient.Ask[*kmsg.UpdateFeaturesResponse](raw, &kmsg.UpdateFeaturesRequest{Version: 2, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{
-			{Feature: controller.EligibleLeaderReplicasVersion, UpgradeType: int8(controller.SafeDowngrade)},
+			{Feature: "eligible.leader.replicas.version", UpgradeType: 2},
 		}})
 		awaitShown(t, "[2] [] []", described)
 		awaitShown(t, "5 [2 3] [2]", inMetadata(1))
