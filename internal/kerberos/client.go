@@ -40,7 +40,7 @@ type Client struct {
 
 	mu      sync.Mutex
 	tickets map[string]held // by the host
-	goodKDC string          // the address that has answered last
+	failed  []string        // the KDCs whose last request has failed, the latest last
 }
 
 // held is the ticket for one host.
@@ -93,6 +93,9 @@ func (c *Client) ticket(ctx context.Context, host string) (Ticket, error) {
 		limit := time.Minute
 		if valid { // leave time for the login
 			limit = kdcTime * 3 / 2
+			if deadline, ok := ctx.Deadline(); ok {
+				limit = min(limit, deadline.Sub(now)/2)
+			}
 		}
 		limited, cancel := context.WithTimeout(ctx, limit)
 		t, err := c.fetch(limited, host)

@@ -32,7 +32,8 @@ type resolver interface {
 
 func (c *Client) dns() resolver { return cmp.Or[resolver](c.resolver, net.DefaultResolver) }
 
-// kdcs returns the addresses of a realm's KDCs, from krb5.conf or else from DNS.
+// kdcs returns the addresses of a realm's KDCs, from krb5.conf or else from DNS. Those that have failed come last, so that logins
+// with little time try one after the other.
 func (c *Client) kdcs(ctx context.Context, conf Conf, realm string) (addresses []string) {
 	for _, value := range conf["realms "+realm+" kdc"] {
 		value, _, _ = strings.Cut(value, "#")
@@ -52,10 +53,17 @@ func (c *Client) kdcs(ctx context.Context, conf Conf, realm string) (addresses [
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if i := slices.Index(addresses, c.goodKDC); i > 0 {
-		addresses[0], addresses[i] = addresses[i], addresses[0]
-	}
+	slices.SortStableFunc(addresses, func(a, b string) int { return slices.Index(c.failed, a) - slices.Index(c.failed, b) })
 	return addresses[:min(len(addresses), maxKDCs)]
+}
+
+// note remembers how a request to a KDC has ended.
+func (c *Client) note(address string, failed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.failed = slices.DeleteFunc(c.failed, func(other string) bool { return other == address }); failed {
+		c.failed = append(c.failed[max(0, len(c.failed)-maxKDCs*maxRealms):], address)
+	}
 }
 
 // ask sends a request for a service's ticket to the first KDC of its realm that answers. Each KDC must have TCP (RFC 4120, section 7.2.2).
@@ -67,23 +75,22 @@ func (c *Client) ask(ctx context.Context, id Identity, service Name, marshal fun
 	var first error
 	for _, address := range c.kdcs(ctx, id.Conf, service.Realm) {
 		answer, err := c.send(ctx, address, request)
-		if err != nil {
-			first = cmp.Or(first, fmt.Errorf("no KDC of %.100q answers: %.100q: %w", service.Realm, address, err))
-			continue
-		}
 		r := refusal{client: id.Name, service: service, skew: id.Conf.skew(), received: time.Now()}
-		refused := parse(r.Unmarshal, answer)
-		if refused && r.ErrorCode == errorcode.KDC_ERR_SVC_UNAVAILABLE {
-			first = cmp.Or(first, errors.New(r.Error()))
-			continue
+		refused := err == nil && parse(r.Unmarshal, answer)
+		if err != nil {
+			err = fmt.Errorf("no KDC of %.100q answers: %.100q: %w", service.Realm, address, err)
+		} else if refused && r.ErrorCode == errorcode.KDC_ERR_SVC_UNAVAILABLE {
+			err = errors.New(r.Error())
 		}
-		c.mu.Lock()
-		c.goodKDC = address
-		c.mu.Unlock()
-		if refused {
+		c.note(address, err != nil)
+		switch first = cmp.Or(first, err); {
+		case err == nil && refused:
 			return nil, r
+		case err == nil:
+			return answer, nil
+		case ctx.Err() != nil:
+			return nil, first
 		}
-		return answer, nil
 	}
 	return nil, cmp.Or(first, fmt.Errorf("krb5.conf has no kdc for the realm %.100q", service.Realm))
 }

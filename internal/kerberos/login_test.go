@@ -302,6 +302,41 @@ func TestTicketsAreKept(t *testing.T) {
 	})
 }
 
+// A heartbeat has less time than a KDC gets for its answer.
+func TestHurriedLoginsWithSilentKDCs(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.java = jaas.Java{jaas.KerberosProperty: s.Conf("a b c", "")}
+		bob, working := s.client("bob", s.Add("bob"+realm)), "c:88"
+		bob.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			if address != working {
+				<-ctx.Done()
+			}
+			if ctx.Err() != nil {
+				return nil, ctx.Err()
+			}
+			return s.Dial(ctx, address)
+		}
+		hurry := func() error {
+			ctx, cancel := context.WithTimeout(s.Context(), kdcTime/6)
+			defer cancel()
+			_, _, err := bob.Authenticate(ctx, "one.test:9092")
+			return err
+		}
+		want(s, hurry(), `"a:88"`)
+		want(s, hurry(), `"b:88"`)
+		if err := hurry(); err != nil {
+			s.Errorf("the third KDC works: %v", err)
+		}
+		s.check(s.try(bob))
+
+		working = ""
+		wait.Pass(kerberostest.Lifetime * 9 / 10)
+		if err := hurry(); err != nil {
+			s.Errorf("the old ticket is still valid: %v", err)
+		}
+	})
+}
+
 func TestRefusalsOfTheKDC(t *testing.T) {
 	inSite(t, func(s *site) {
 		_, _, err := s.logIn(s.alice, "two.test:9092", 0)
