@@ -76,7 +76,8 @@ func (rules Rules) Principal(n Name) (string, error) {
 		case hasSeparator(user):
 			return "", fmt.Errorf("%s: %q leaves a / or @ in %.200q", rulesKey, r.text, user)
 		case r.flag == "L":
-			user = strings.ToLower(user)
+			// Java keeps the dot of the Turkish capital I. Go would make it a plain i, and so the name of another user.
+			user = strings.ToLower(strings.ReplaceAll(user, "\u0130", "i\u0307"))
 		case r.flag == "U":
 			user = strings.ToUpper(user)
 		}
