@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"blumfeld/internal/doctor"
 	"blumfeld/internal/kafka/rpc"
 )
 
@@ -54,4 +55,13 @@ func TestTelemetry(t *testing.T) {
 	again := ask[*kmsg.GetTelemetrySubscriptionsResponse](f, &kmsg.GetTelemetrySubscriptionsRequest{ClientInstanceID: got.ClientInstanceID})
 	equal(t, "too early", again.ErrorCode, kerr.ThrottlingQuotaExceeded.Code)
 	equal(t, "without an id", ask[*kmsg.PushTelemetryResponse](f, new(kmsg.PushTelemetryRequest)).ErrorCode, kerr.InvalidRequest.Code)
+}
+
+func TestEvidenceNeedsNoClientMetrics(t *testing.T) {
+	f := newFixture(t)
+	f.Operations = map[rpc.Op]rpc.Handler{}
+	f.KeepEvidence()
+	if _, err := f.callOperation(rpc.New(rpc.ReportEvidence, 0, doctor.Question{}, nil)); err != nil {
+		t.Error(err)
+	}
 }

@@ -12,13 +12,18 @@ import (
 	"blumfeld/security/acl"
 )
 
-// KeepEvidence lets a broker remember what its clients do, and tell the doctor. Call CollectClientMetrics before.
+// KeepEvidence lets a broker remember what its clients do, and tell the doctor. The report has their metrics if CollectClientMetrics was
+// called before.
 func (d *Deps) KeepEvidence() {
 	d.Evidence = &evidence.Ledger{NodeID: d.NodeID, Image: d.Partitions.Image}
-	d.Operations[rpc.ReportEvidence] = evidence.Reporter{
-		Ledger: d.Evidence, Set: d.Partitions, Groups: d.Groups, Now: d.Now, Pushed: d.ClientMetrics.Report,
+	reporter := evidence.Reporter{
+		Ledger: d.Evidence, Set: d.Partitions, Groups: d.Groups, Now: d.Now,
 		Caller: func(rights rpc.Rights) acl.Client { return rights.(*Access).client },
-	}.Serve
+	}
+	if d.ClientMetrics != nil {
+		reporter.Pushed = d.ClientMetrics.Report
+	}
+	d.Operations[rpc.ReportEvidence] = reporter.Serve
 }
 
 // OpenEvidence begins the evidence of a connection that has arrived at the address `local`. It returns nil for other nodes.

@@ -31,7 +31,7 @@ type Reporter struct {
 	Groups *group.Coordinator
 	Caller func(rpc.Rights) acl.Client
 	Now    func() time.Time
-	// Pushed returns the metrics of the clients that the caller may see.
+	// Pushed returns the metrics of the clients that the caller may see. It can be nil.
 	Pushed func(q clientmetrics.Question, user string, rights rpc.Rights, now time.Time) clientmetrics.Report
 }
 
@@ -51,7 +51,9 @@ func (p Reporter) Serve(_ context.Context, c rpc.Call, rights rpc.Rights) (any, 
 		}
 		p.addLogs(r, rights) // before the offsets, which could otherwise seem overtaken
 		p.addGroups(r, rights)
-		r.Measured = weightiest(p.Pushed(clientmetrics.Question{}, caller.Principal, rights, r.Now).Clients)
+		if p.Pushed != nil {
+			r.Measured = weightiest(p.Pushed(clientmetrics.Question{}, caller.Principal, rights, r.Now).Clients)
+		}
 	}
 	return r, nil, nil
 }
