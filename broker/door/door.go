@@ -132,15 +132,15 @@ func (d *Door) admit(ctx context.Context, nc net.Conn, versions func(*api.Reques
 func (d *Door) shakeHands(nc net.Conn) (*TLSConn, error) {
 	c := newTLSConn(nc, d.settingsFor(nc), &d.batches)
 	err := c.Handshake()
-	if err != nil {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) {
+		return nil, errors.New("the client has left during the TLS handshake: perhaps it does not trust the broker's certificate")
+	} else if err != nil {
 		d.CountFailedLogin()
 	}
 	if refused, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return nil, fmt.Errorf("the client's certificate %q is refused: %w", certs.Subject(refused.UnverifiedCertificates[0]), refused.Err)
 	}
 	switch {
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
-		return nil, errors.New("the client has left during the TLS handshake: perhaps it does not trust the broker's certificate")
 	case distrusts(err):
 		return nil, fmt.Errorf("TLS handshake failed: the client probably does not trust the broker's certificate; "+
 			"give it the authority with ssl.ca.location or ssl.truststore.location, and check the host name: %w", err)

@@ -13,7 +13,7 @@ import (
 	"blumfeld/security/certs"
 )
 
-func TestDistrustIsNamed(t *testing.T) {
+func selfSigned(t *testing.T) *certs.Source {
 	own, err := certs.NewAuthority("broker", time.Now(), time.Hour)
 	if err != nil {
 		t.Fatal(err)
@@ -22,6 +22,11 @@ func TestDistrustIsNamed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return source
+}
+
+func TestDistrustIsNamed(t *testing.T) {
+	source := selfSigned(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -33,11 +38,11 @@ func TestDistrustIsNamed(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer client.Close()
-		failed := make(chan error)
+		d, failed := &Door{certificates: source}, make(chan error)
 		go func() {
 			nc, err := l.Accept()
 			if err == nil {
-				_, err = (&Door{certificates: source}).shakeHands(nc)
+				_, err = d.shakeHands(nc)
 				nc.Close()
 			}
 			failed <- err
@@ -46,8 +51,20 @@ func TestDistrustIsNamed(t *testing.T) {
 			io.WriteString(client, plainAlert)
 			return x509.UnknownAuthorityError{}
 		}}).Handshake()
-		if err := <-failed; err == nil || !strings.Contains(err.Error(), "ssl.ca.location") {
-			t.Errorf("%s: %v", name, err)
+		if err := <-failed; err == nil || !strings.Contains(err.Error(), "ssl.ca.location") || d.FailedLogins() != 1 {
+			t.Errorf("%s: %d failed logins, error %v", name, d.FailedLogins(), err)
+		}
+	}
+}
+
+// A program that ends closes the connections that it has just begun.
+func TestLeavingIsNoFailedLogin(t *testing.T) {
+	d := &Door{certificates: selfSigned(t)}
+	for _, sent := range []string{"", "\x16", "\x16\x03\x01\x00\x10\x01"} {
+		client, server := net.Pipe()
+		client.Close()
+		if _, err := d.shakeHands(&replayed{server, []byte(sent)}); err == nil || !strings.Contains(err.Error(), "has left") || d.FailedLogins() != 0 {
+			t.Errorf("after %q: %d failed logins, error %v", sent, d.FailedLogins(), err)
 		}
 	}
 }
