@@ -87,11 +87,18 @@ const strangerTime = time.Second / 4
 // displaceStranger makes room for c if a limit is reached, and a connection has not passed the door in time. Otherwise anybody could lock the
 // clients out without a password. The caller holds mu.
 func (s *Server) displaceStranger(c *conn) {
-	full := s.onOthers.total >= s.limits.max || s.opts.ClientDescriptors > 0 && s.descriptorUse.clients >= s.opts.ClientDescriptors
-	if !full || c.sender != nil || s.atDoor.Len() == 0 {
+	first := s.atDoor.Front()
+	if open := s.count(c); open.total >= s.limits.max {
+		for first != nil && s.count(first.Value.(*conn)) != open { // all listeners share the descriptors, but not this limit
+			first = first.Next()
+		}
+	} else if s.opts.ClientDescriptors == 0 || s.descriptorUse.clients < s.opts.ClientDescriptors {
 		return
 	}
-	oldest := s.atDoor.Front().Value.(*conn)
+	if first == nil {
+		return
+	}
+	oldest := first.Value.(*conn)
 	if oldest.idleFor() < strangerTime {
 		return
 	}

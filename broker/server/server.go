@@ -281,7 +281,7 @@ func (s *Server) admit(c *conn) (replaced *conn, err error) {
 	}
 	s.add(c)
 	c.counted = true
-	if c.door != nil && c.sender == nil && !c.onTrial {
+	if _, admitted := c.nc.(entered); c.door != nil && !admitted && !c.onTrial {
 		c.atDoor = s.atDoor.PushBack(c)
 	}
 	open.total++
