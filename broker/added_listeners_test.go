@@ -124,6 +124,13 @@ func TestListenersChange(t *testing.T) {
 		r = start(t, with(both, protocols+"PLAINTEXT"))
 		r.dial().refuses("must be a subset of listeners", first)
 	})
+	bubble(t, "the registry's port keeps its listener", func(t *testing.T) {
+		const port = "blumfeld.schema.registry.port"
+		c := start(t, with(both, protocols+"PLAINTEXT", "advertised.listeners=PLAINTEXT://127.0.0.1:9092", port+"=8081")).dial()
+		c.refuses(port, first)
+		c.refuses(port, first+",X://127.0.0.1:9095")
+		check(t, c.set(both+",Y://127.0.0.1:9095", protocols+"PLAINTEXT,Y:PLAINTEXT"))
+	})
 	bubble(t, "a reset brings it back", func(t *testing.T) {
 		r := startWith(t, with(both, protocols+"PLAINTEXT", "advertised.listeners=PLAINTEXT://127.0.0.1:9092"), withFaults, keptIn(newDisks(), newRestarts(t).store))
 		check(t, r.dial().set(first+",X://127.0.0.1:9095"))
@@ -147,6 +154,9 @@ func TestListenersChange(t *testing.T) {
 		r := start(t, with(first))
 		const jaas = "listener.name.x.plain.sasl.jaas.config="
 		check(t, r.dial().set(both, protocols+"SASL_PLAINTEXT", "listener.name.x.sasl.enabled.mechanisms=PLAIN", jaas+users))
+		if logs := r.logs.String(); strings.Contains(logs, "no effect") {
+			t.Errorf("the log calls a key of the new listener useless:\n%s", logs)
+		}
 		r.dial().refuses("cannot change", jaas+strings.Replace(users, "tuner", "other", 1))
 		x := r.at("9094")
 		if _, err := x.logIn("admin", "wrong"); err == nil {

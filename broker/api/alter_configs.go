@@ -93,7 +93,7 @@ func decideAlterations(ctx context.Context, d *Deps, r *Request, changes []alter
 // warnIfWithoutEffect logs a warning if the new value of a key has no effect. When the
 // broker starts, it logs the same warning for its properties.
 func warnIfWithoutEffect(d *Deps, r metadata.ConfigResource, key, value string) {
-	if why := withoutEffect(d.Config, r.Type, key, value); why != "" {
+	if why := withoutEffect(dynamicConfig(d), r.Type, key, value); why != "" {
 		d.Logger.Warn(why, "key", key, "resource", resourceTypeName(r.Type), "name", r.Name)
 	}
 }

@@ -50,6 +50,11 @@ func (v Values) DynamicListeners() ([]Listener, error) {
 			return nil, err
 		}
 	}
+	if port, ok, _ := fixed.RegistryListener(static); ok {
+		if own, _ := listenerNamed(static.Bound, port.Name); !slices.Contains(next.Bound, own) {
+			return nil, errorf("the listener %s must stay as it is, because %s has its host and its security", own, SchemaRegistryPort.Name())
+		}
+	}
 	return next.Bound, nil
 }
 

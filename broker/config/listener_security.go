@@ -124,8 +124,9 @@ func (v Values) WithoutEffect(key, valid string) string {
 		if d.Applied && v.isForAddedListener(key) {
 			return ""
 		}
-		listeners, _ := v.Listeners() // Parse has checked them
-		_, controllers := v.NodeListeners(listeners)
+		static := v.With(nil, nil)
+		listeners, _ := static.Listeners() // Parse has checked them
+		_, controllers := static.NodeListeners(listeners)
 		all := append(slices.Concat(listeners.Bound, listeners.Controller), controllers.Listener)
 		if !slices.ContainsFunc(all, func(l Listener) bool { return l.HasTLS() && key == ListenerPrefix(l.Name)+d.Name }) {
 			return withoutEffect
