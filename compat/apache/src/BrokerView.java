@@ -8,7 +8,6 @@ import java.util.Optional;
 import java.util.Properties;
 import java.util.concurrent.CompletableFuture;
 import org.apache.kafka.common.config.ConfigResource;
-import org.apache.kafka.common.message.ApiVersionsRequestData;
 import org.apache.kafka.common.metrics.Metrics;
 import org.apache.kafka.coordinator.group.GroupConfig;
 import org.apache.kafka.metadata.BrokerState;
@@ -80,8 +79,7 @@ final class BrokerView extends NodeView {
     }
 
     public boolean isConsumerGroupProtocolEnabled() {
-        var versions = new ApiVersionsRequestData().setClientSoftwareName("views").setClientSoftwareVersion("1");
-        return Features.level(node.ask(versions), "group.version") > 0
+        return Features.level(Features.versions(node), "group.version") > 0
             && node.config().getList("group.coordinator.rebalance.protocols").contains("consumer");
     }
 

@@ -22,7 +22,7 @@ public final class Catalog {
         Launcher launcher = Worker.launcher();
         TreeSet<String> lines = new TreeSet<>();
         try (JarFile jar = new JarFile(args[0])) {
-            for (String file : jar.stream().map(e -> e.getName()).filter(name -> name.endsWith(".class") && !name.contains("$")).toList()) {
+            for (String file : jar.stream().map(e -> e.getName()).filter(name -> name.matches("[^$]*(\\$[A-Z]\\w*Test)?\\.class")).toList()) {
                 Class<?> type = Class.forName(file.replace(".class", "").replace('/', '.'), false, Catalog.class.getClassLoader());
                 if (!Modifier.isAbstract(type.getModifiers()) && startsCluster(type)) {
                     TestPlan plan = launcher.discover(Worker.request(List.of(DiscoverySelectors.selectClass(type))));

@@ -23,7 +23,7 @@ final class Features {
     static void applyOnce(Node broker) {
         DONE.computeIfAbsent(broker.clusterId(), cluster -> {
             BootstrapMetadata wanted = WANTED.get(cluster);
-            ApiVersionsResponseData has = broker.ask(new ApiVersionsRequestData().setClientSoftwareName("views").setClientSoftwareVersion("1"));
+            ApiVersionsResponseData has = versions(broker);
             for (Feature feature : Feature.PRODUCTION_FEATURES) {
                 set(broker, has, feature.featureName(), wanted.featureLevel(feature.featureName()));
             }
@@ -46,6 +46,10 @@ final class Features {
                 Worker.LOG.println(name + " stays at " + now + ": " + response.errorMessage());
             }
         }
+    }
+
+    static ApiVersionsResponseData versions(Node broker) {
+        return broker.ask(new ApiVersionsRequestData().setClientSoftwareName("views").setClientSoftwareVersion("1"));
     }
 
     static short level(ApiVersionsResponseData versions, String name) {

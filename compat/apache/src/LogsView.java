@@ -51,6 +51,9 @@ final class LogsView implements View {
     }
 
     public List<File> liveLogDirs() {
+        if (!node.servesClients()) {
+            return node.config().logDirs().stream().map(File::new).toList();
+        }
         return dirs().stream().filter(dir -> dir.errorCode() == 0).map(dir -> new File(dir.logDir())).toList();
     }
 

@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Properties;
 import java.util.stream.Collectors;
+import org.apache.kafka.clients.admin.EndpointType;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.config.ConfigResource;
@@ -17,7 +18,9 @@ import org.apache.kafka.common.message.MetadataRequestData;
 import org.apache.kafka.common.message.MetadataResponseData;
 import org.apache.kafka.common.message.MetadataResponseData.MetadataResponsePartition;
 import org.apache.kafka.common.message.MetadataResponseData.MetadataResponseTopic;
+import org.apache.kafka.common.metadata.FeatureLevelRecord;
 import org.apache.kafka.common.metadata.RegisterBrokerRecord;
+import org.apache.kafka.common.metadata.RegisterControllerRecord;
 import org.apache.kafka.common.network.ListenerName;
 import org.apache.kafka.common.requests.DescribeConfigsResponse.ConfigSource;
 import org.apache.kafka.image.MetadataDelta;
@@ -25,6 +28,7 @@ import org.apache.kafka.image.MetadataImage;
 import org.apache.kafka.image.MetadataProvenance;
 import org.apache.kafka.metadata.LeaderAndIsr;
 import org.apache.kafka.metadata.LeaderRecoveryState;
+import org.apache.kafka.server.common.MetadataVersion;
 
 /** The view of a MetadataCache: Metadata and DescribeConfigs. */
 final class MetadataView implements View {
@@ -87,11 +91,18 @@ final class MetadataView implements View {
         return partition(topic, index).map(p -> new LeaderAndIsr(p.leaderId(), p.leaderEpoch(), p.isrNodes(), LeaderRecoveryState.RECOVERED, -1));
     }
 
-    /** The image has only the registrations of the brokers. */
+    /** The image has only the registrations of the nodes, and metadata.version. */
     public MetadataImage currentImage() {
         DescribeClusterResponseData cluster = owner.broker().ask(new DescribeClusterRequestData().setIncludeFencedBrokers(true));
         MetadataDelta delta = new MetadataDelta.Builder().setImage(MetadataImage.EMPTY).build();
         cluster.brokers().forEach(b -> delta.replay(new RegisterBrokerRecord().setBrokerId(b.brokerId()).setFenced(b.isFenced())));
+        short level = Features.level(Features.versions(owner.broker()), MetadataVersion.FEATURE_NAME);
+        delta.replay(new FeatureLevelRecord().setName(MetadataVersion.FEATURE_NAME).setFeatureLevel(level));
+        for (Node controller : Servers.controllers(owner.node).stream().limit(1).toList()) {
+            var request = new DescribeClusterRequestData().setEndpointType(EndpointType.CONTROLLER.id());
+            Wire.<DescribeClusterResponseData>ask(controller.settings().controllerPort(), null, request).brokers()
+                .forEach(c -> delta.replay(new RegisterControllerRecord().setControllerId(c.brokerId())));
+        }
         return delta.apply(MetadataProvenance.EMPTY);
     }
 

@@ -20,6 +20,7 @@ import org.apache.kafka.server.metrics.KafkaYammerMetrics;
 /** Those of Kafka's metrics that /metrics has too. */
 final class MetricsView {
     private static final MetricName EXPIRED = new MetricName("kafka.network", "SocketServer", "ExpiredConnectionsKilledCount");
+    private static final MetricName UNCLEAN = new MetricName("kafka.controller", "ControllerStats", "UncleanLeaderElectionsPerSec");
     private static final MetricName RENEWED = new MetricName("kafka.server", "ShareGroupMetrics", "RecordAcknowledgementsPerSec", "ackType.Renew",
         "kafka.server:type=ShareGroupMetrics,name=RecordAcknowledgementsPerSec,ackType=Renew");
 
@@ -48,9 +49,14 @@ final class MetricsView {
                 return ofCluster(node, "expired_sessions_total{");
             }
         });
-        add(RENEWED, View.as(new View() {
+        add(RENEWED, meter(node, "share_acknowledged_records_total{type=\"renew\"}"));
+        add(UNCLEAN, meter(node, "unclean_leader_elections_total"));
+    }
+
+    private static Meter meter(Node node, String series) {
+        return View.as(new View() {
             public long count() {
-                return (long) ofCluster(node, "share_acknowledged_records_total{type=\"renew\"}");
+                return (long) ofCluster(node, series);
             }
 
             public void processWith(Object reporter, Object name, Object context) {
@@ -60,7 +66,7 @@ final class MetricsView {
             public void stop() {
                 // It has no thread.
             }
-        }, Meter.class));
+        }, Meter.class);
     }
 
     static synchronized void unregister(Node node) {

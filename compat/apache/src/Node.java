@@ -36,7 +36,7 @@ final class Node {
     private volatile Process process;
     private volatile boolean asBroker;
     private volatile String lastLine;
-    private boolean controllerWanted;
+    private volatile boolean controllerWanted;
     private boolean brokerStopped;
     private Thread logger;
 
@@ -63,6 +63,10 @@ final class Node {
 
     boolean servesClients() {
         return runs() && asBroker;
+    }
+
+    boolean controls() {
+        return runs() && controllerWanted;
     }
 
     Settings settings() {
@@ -172,8 +176,11 @@ final class Node {
         }));
     }
 
-    /** Blumfeld begins with empty directories. So this removes what Kafka's formatter has written, unless a node has run there. */
-    private static void unformat(Path dir) throws IOException {
+    /**
+     * Blumfeld begins with empty directories. So this removes what Kafka's formatter has written, unless a node has run there.
+     * A node that is only a controller takes its directory id from meta.properties.
+     */
+    private void unformat(Path dir) throws IOException {
         if (!Files.isDirectory(dir)) {
             return;
         }
@@ -181,7 +188,9 @@ final class Node {
             List<Path> files = all.skip(1).sorted(Comparator.reverseOrder()).toList();
             if (files.stream().allMatch(file -> FORMATTED.matcher(file.getFileName().toString()).matches())) {
                 for (Path file : files) {
-                    Files.delete(file);
+                    if (settings.isBroker() || !file.endsWith("meta.properties")) {
+                        Files.delete(file);
+                    }
                 }
             }
         }

@@ -16,11 +16,13 @@ import java.io.IOException;
 import java.util.List;
 import kafka.server.BrokerServer;
 import kafka.server.ControllerServer;
+import kafka.server.KafkaConfig;
 import kafka.server.SharedServer;
 import net.bytebuddy.ByteBuddy;
 import net.bytebuddy.asm.Advice;
 import net.bytebuddy.description.method.MethodDescription;
 import net.bytebuddy.description.modifier.Visibility;
+import net.bytebuddy.implementation.FixedValue;
 import net.bytebuddy.implementation.MethodDelegation;
 import net.bytebuddy.matcher.ElementMatcher;
 import org.apache.kafka.metadata.storage.Formatter;
@@ -38,6 +40,8 @@ public final class Patch {
         delegate(ControllerServer.class, parts.and(not(fromConstructor)).or(life), out);
         delegate(SharedServer.class, namedOneOf("loader", "raftManager", "snapshotEmitter", "controllerServerMetrics"), out);
         new ByteBuddy().redefine(KafkaRaftClient.class).modifiers(Visibility.PUBLIC).make().saveIn(out); // a view needs a class that is not final
+        // Tests ask a broker whether to send it the versions that Kafka has not released. Blumfeld has none.
+        new ByteBuddy().redefine(KafkaConfig.class).method(named("unstableApiVersionsEnabled")).intercept(FixedValue.value(false)).make().saveIn(out);
         new ByteBuddy().redefine(Formatter.class).visit(Advice.to(Patch.class).on(named("setScramArguments"))).make().saveIn(out);
     }
 

@@ -46,6 +46,10 @@ public final class Servers {
         return NODES.values().stream().filter(n -> n.servesClients() && n.clusterId().equals(of.clusterId())).toList();
     }
 
+    static synchronized List<Node> controllers(Node of) {
+        return NODES.values().stream().filter(n -> n.controls() && n.clusterId().equals(of.clusterId())).toList();
+    }
+
     static long calls() {
         return CALLS.get();
     }

@@ -59,6 +59,10 @@ final class Settings {
         }
         advertise();
         nameVoters();
+        if ("".equals(properties.get("group.share.persister.class.name"))) { // Kafka's stub stores nothing, so the test has not sized the topic
+            properties.putIfAbsent("share.coordinator.state.topic.replication.factor", "1");
+            properties.putIfAbsent("share.coordinator.state.topic.min.isr", "1");
+        }
         if (!scramUsers.isEmpty()) {
             properties.put("blumfeld.bootstrap.users", String.join(" ", scramUsers));
         }
