@@ -33,8 +33,10 @@ func TestContainerFlags(t *testing.T) {
 	if o, err = parse([]string{"--container", "--cluster-id", "mine"}, variables); err != nil || o.clusterID != "mine" {
 		t.Errorf("with --cluster-id, the id is %q; error: %v", o.clusterID, err)
 	}
-	if _, err = parse([]string{"--cluster-id", "a b"}, nil); err == nil {
-		t.Error("a cluster id with a blank causes no error")
+	for _, id := range []string{"a b", "a/b", `a\b`} {
+		if _, err = parse([]string{"--cluster-id", id}, nil); err == nil {
+			t.Errorf("the cluster id %s causes no error", id)
+		}
 	}
 }
 

@@ -108,6 +108,8 @@ func (f *flags) options(serves bool, env environment) (o options, err error) {
 	o = options{trace: f.trace, debug: f.debug, container: f.container, temporary: serves && f.temporary, secure: f.secure, clusterID: f.clusterID}
 	if err := checkClusterID("--cluster-id", f.clusterID); err != nil {
 		return options{}, err
+	} else if strings.ContainsAny(f.clusterID, `/\`) {
+		return options{}, fmt.Errorf("--cluster-id=%q has a slash, but the id names a folder of the tier", f.clusterID)
 	}
 	if value := env.get(secureVariable); f.container && value != "" && !f.Changed("secure") {
 		if o.secure, err = strconv.ParseBool(value); err != nil {
