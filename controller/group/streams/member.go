@@ -143,8 +143,8 @@ func (m *Member) has(t Task) (n int) {
 // moveTo returns the member in its next state. `epoch` is the epoch of the target. The function `free` reports whether the member can get a task
 // now. `still` has the tasks that the member owns according to its heartbeat. It is nil if they have not changed since the previous heartbeat.
 //
-// If a standby task of the member becomes active, the member does not have to release the standby task first, because it keeps the state. If an
-// active task becomes a standby task, the member keeps the state too, but has to release the active task.
+// Deviation: if a standby task of the member becomes active, the member does not have to release the standby task first, so it keeps the state. If
+// an active task becomes a standby task, the member keeps the state too, but has to release the active task. Kafka takes the task away first.
 func (m *Member) moveTo(epoch int32, free func(t Task, active bool) bool, still *Assignment) *Member {
 	if m.State == Settled && m.Epoch == epoch || m.State == Revoking && holds(still, m.Revoked) {
 		return m
