@@ -145,7 +145,7 @@ func (g *Group) interval(m *Member, cfg *Config, now time.Time) time.Duration {
 	switch {
 	case m.State == Waiting && g.classics == 0:
 		return g.members.Soon(0, cfg.Heartbeat)
-	case g.head.AssignmentEpoch == g.head.Epoch:
+	case g.head.AssignmentEpoch == g.head.Epoch, now.Add(cfg.Heartbeat).Before(g.nextTarget(cfg)):
 		return cfg.Heartbeat
 	case now.Before(g.nextTarget(cfg)): // not the rest of the pause, so that a repeated request gets the same answer
 		return g.members.Soon(cfg.Assignment/4, cfg.Heartbeat)

@@ -15,7 +15,7 @@ import (
 // TestScripts runs testdata/scripts. A script is a text file with commands for one group. Below each command it has the expected output: first
 // the answer, then the stored changes, then the state of the group.
 //
-//	new                      starts with a new group; max-size=1 sets its maximum number of members
+//	new                      starts with a new group; max-size=1 sets its maximum number of members, interval=15s its pause
 //	topic a 4                creates topic a with 4 partitions, or changes their number; 0 deletes the topic
 //	beat m1 0                a heartbeat of member m1 with epoch 0
 //	import 3 m1=a-0 m2=      a classic group of generation 3 becomes a consumer group
@@ -77,6 +77,7 @@ func (p *player) run(c *script.Command) {
 	switch c.Name {
 	case "new":
 		p.reset()
+		p.cfg.Assignment = c.Duration("interval", p.cfg.Assignment)
 		p.cfg.MaxSize = int(c.Number("max-size", int64(p.cfg.MaxSize)))
 	case "topic":
 		p.topics.Set(c.Word(0), int32(c.ParseNumber(c.Word(1))))
