@@ -46,7 +46,7 @@ final class BrokerView extends NodeView {
     }
 
     public BrokerState brokerState() {
-        return node.servesClients() ? BrokerState.RUNNING : BrokerState.NOT_RUNNING;
+        return node.servesClients() ? BrokerState.RUNNING : node.hasStarted() ? BrokerState.SHUTTING_DOWN : BrokerState.NOT_RUNNING; // as in Kafka
     }
 
     public Metrics metrics() {

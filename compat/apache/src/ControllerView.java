@@ -64,7 +64,7 @@ final class ControllerView extends NodeView {
     }
 
     public CompletableFuture<Map<ConfigResource, ApiError>> incrementalAlterConfigs(
-            Object context, Map<ConfigResource, Map<String, Map.Entry<AlterConfigOp.OpType, String>>> changes, boolean validateOnly) {
+            Object context, Map<ConfigResource, Map<String, Map.Entry<AlterConfigOp.OpType, String>>> changes, boolean validateOnly, boolean forwarded) {
         Map<ConfigResource, Collection<AlterConfigOp>> ops = new HashMap<>();
         changes.forEach((resource, keys) -> ops.put(resource,
             keys.entrySet().stream().map(k -> new AlterConfigOp(new ConfigEntry(k.getKey(), k.getValue().getValue()), k.getValue().getKey())).toList()));

@@ -131,7 +131,8 @@ final class LogsView implements View {
         }
 
         public LogConfig config() {
-            return new LogConfig(metadataCache().configs(ConfigResource.Type.TOPIC, tp.topic(), false), metadataCache().topicConfig(tp.topic()).stringPropertyNames());
+            var values = new LogConfig(metadataCache().configs(ConfigResource.Type.TOPIC, tp.topic(), false)).values(); // parsed, as in Kafka's defaults
+            return new LogConfig(values, metadataCache().topicConfig(tp.topic()).stringPropertyNames());
         }
 
         public long logStartOffset() {

@@ -19,6 +19,8 @@ import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.message.MetadataRequestData;
 import org.apache.kafka.common.message.MetadataResponseData;
 import org.apache.kafka.common.protocol.ApiMessage;
+import org.apache.kafka.metadata.properties.MetaProperties;
+import org.apache.kafka.metadata.properties.PropertiesUtils;
 
 /**
  * One process of Blumfeld, in the place of a broker, a controller, or both. A test can stop only the broker of a node with both roles.
@@ -55,6 +57,10 @@ final class Node {
 
     String clusterId() {
         return shared.clusterId();
+    }
+
+    boolean hasStarted() {
+        return process != null;
     }
 
     boolean runs() {
@@ -188,9 +194,11 @@ final class Node {
             List<Path> files = all.skip(1).sorted(Comparator.reverseOrder()).toList();
             if (files.stream().allMatch(file -> FORMATTED.matcher(file.getFileName().toString()).matches())) {
                 for (Path file : files) {
-                    if (settings.isBroker() || !file.endsWith("meta.properties")) {
-                        Files.delete(file);
-                    }
+                    Files.delete(file);
+                }
+                MetaProperties own = shared.metaPropsEnsemble().logDirProps().get(dir.toString());
+                if (!settings.isBroker() && own != null) {
+                    PropertiesUtils.writePropertiesFile(own.toProperties(), dir.resolve("meta.properties").toString(), false);
                 }
             }
         }
