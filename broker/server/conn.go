@@ -369,6 +369,11 @@ func (c *conn) handle(ctx, waits context.Context, frame []byte) (err error) {
 	if err != nil {
 		return c.refuse(waits, err)
 	}
+	if pr.Key == kmsg.ListOffsets.Int16() {
+		// The end of a log must not be older than the records of an earlier Fetch. A Java consumer would keep a negative lag, and Kafka Streams
+		// would stop the task until the next record.
+		c.awaitWritten()
+	}
 	free, err := c.reserveHandling(waits, pr.Memory)
 	if err != nil {
 		return err

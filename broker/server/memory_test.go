@@ -239,7 +239,7 @@ type pipelined struct {
 	*rawclient.Client
 	*Server
 	ready   chan struct{}
-	handled int // DeleteTopics requests
+	handled int // ListOffsets and DeleteTopics requests
 	names   *kmsg.DeleteTopicsRequest
 }
 
@@ -253,6 +253,7 @@ func newPipelined(t *testing.T) *pipelined {
 		{Key: apiVersionsKey, Max: 4, Handle: func(_ context.Context, _ *api.Deps, r *api.Request) api.Reply {
 			return api.Reply{Wait: func(context.Context) api.Reply { <-p.ready; return emptyReply(r) }}
 		}},
+		{Key: 2, Max: 5, Handle: func(_ context.Context, _ *api.Deps, r *api.Request) api.Reply { p.handled++; return emptyReply(r) }},
 		{Key: 20, Max: 5, Handle: func(_ context.Context, _ *api.Deps, r *api.Request) api.Reply { p.handled++; return emptyReply(r) }},
 	})
 	s.accept(near, "PLAINTEXT", true)
@@ -278,6 +279,23 @@ func TestRequestsBehindWaitingResponse(t *testing.T) {
 			p.Receive()
 		}
 		sending.Wait()
+		p.Stop(time.Hour)
+	})
+}
+
+func TestListOffsetsWaitsForEarlierResponses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPipelined(t)
+		list := kmsg.NewPtrListOffsetsRequest()
+		list.Version = 5
+		p.Send(versions(), list)
+		synctest.Wait()
+		if p.handled != 0 {
+			t.Error("the broker has looked up the offsets before it has answered the earlier request")
+		}
+		close(p.ready)
+		p.Receive()
+		p.Receive()
 		p.Stop(time.Hour)
 	})
 }
