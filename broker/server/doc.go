@@ -11,7 +11,7 @@
 // Some responses have to wait, for records or for a commit. The first such response starts
 // a second goroutine, the writer. Later responses wait in a queue, in order, until the
 // writer has written them all. During this time, the reader handles further requests until
-// the queue is full.
+// the queue is full. ListOffsets is an exception: the reader first waits for the writer.
 //
 // An idle connection has one goroutine and no buffer. A busy connection has a read buffer
 // of 64 KiB to 1 MiB. A larger request gets a buffer of its own, after the connection has
