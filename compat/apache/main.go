@@ -57,6 +57,9 @@ func run(ctx context.Context, r *report.Report, wanted []string) (err error) {
 	if err := errors.Join(laneErr, limitErr, triesErr, catalogErr, reasonsErr); err != nil {
 		return err
 	}
+	if err := known.check(methods); err != nil && os.Getenv("AREAS") == "" {
+		return err
+	}
 	methods = choose(methods, wanted, os.Getenv("QUICK") == "1")
 	if s.work, err = os.MkdirTemp("", "blumfeld-apache-"); err != nil {
 		return err

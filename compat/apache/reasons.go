@@ -57,6 +57,20 @@ func (all reasons) of(test string) (reason, bool) {
 	return reason{}, false
 }
 
+// check returns an error if a line names no test of the catalog.
+func (all reasons) check(catalog []method) error {
+	exists := map[string]bool{}
+	for _, m := range catalog {
+		exists[m.String()], exists[strings.TrimSuffix(m.String(), m.name)+"*"] = true, true
+	}
+	for test := range all {
+		if method, _, _ := strings.Cut(test, "["); !exists[method] {
+			return fmt.Errorf("reasons: there is no test %s", test)
+		}
+	}
+	return nil
+}
+
 // judge returns the column in which a result counts, and an error if the file has no reason for a failure, or one for a test that passes.
 // A test that starts no node, or that Kafka has disabled, counts nowhere.
 func (all reasons) judge(r result) (column string, err error) {
@@ -64,7 +78,7 @@ func (all reasons) judge(r result) (column string, err error) {
 	switch {
 	case r.word == failed && listed:
 		return why.kind, nil
-	case r.word == failed:
+	case r.word == failed || r.word == broken:
 		return failed, fmt.Errorf("%s", r.message)
 	case r.word != passed:
 		return "", nil

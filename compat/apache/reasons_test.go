@@ -32,10 +32,20 @@ on-kafka: a race of the test
 		{"a.B.one[1]", failed, failed, true},
 		{"a.B.lucky", failed, onKafka, false},
 		{"a.B.lucky", passed, passed, false},
+		{"a.B.method", broken, failed, true},
 		{"a.Whole.unit", "unit", "", false},
 	} {
 		if column, err := known.judge(result{test: c.test, word: c.word}); column != c.column || (err != nil) != c.fails {
 			t.Errorf("%s %s: column %q, error %v", c.word, c.test, column, err)
+		}
+	}
+}
+
+func TestReasonsNameTests(t *testing.T) {
+	catalog := []method{{class: "org.apache.kafka.a.B", name: "c"}}
+	for test, exists := range map[string]bool{"a.B.c": true, "a.B.c[2]": true, "a.B.*": true, "a.B.d": false, "a.C.*": false} {
+		if err := (reasons{test: {}}).check(catalog); (err == nil) != exists {
+			t.Errorf("%s: error %v", test, err)
 		}
 	}
 }

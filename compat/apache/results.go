@@ -16,8 +16,8 @@ import (
 	"blumfeld/compat/report"
 )
 
-// The words of the class Worker, and one for the journal.
-const passed, failed, disabled, begun = "pass", "fail", "disabled", "begin"
+// The words of the class Worker, and one for the journal. A test is broken if it hangs, or a process crashes. No reason excuses that.
+const passed, failed, broken, disabled, begun = "pass", "fail", "broken", "disabled", "begin"
 
 type result struct {
 	test, word string
@@ -83,7 +83,7 @@ func (r *results) add(e result, log *os.File) {
 	defer r.mu.Unlock()
 	r.write(e)
 	file := filepath.Join(r.dir, e.test+".log")
-	if e.word == failed {
+	if e.word == failed || e.word == broken {
 		size, _ := log.Seek(0, io.SeekEnd)
 		text, err := io.ReadAll(io.NewSectionReader(log, max(0, size-most), most))
 		r.err = cmp.Or(r.err, err, os.WriteFile(file, text, 0o644))

@@ -131,9 +131,9 @@ func (s *suite) runBatch(ctx context.Context, w *worker, batch []method) (rest [
 		}
 	}
 	if ctx.Err() == nil && errors.Is(w.lines.Err(), os.ErrDeadlineExceeded) {
-		end(failed, current, fmt.Sprintf("no end within %v", s.limit))
+		end(broken, current, fmt.Sprintf("no end within %v", s.limit))
 	} else if ctx.Err() == nil {
-		end(failed, current, "the JVM has ended")
+		end(broken, current, "the JVM has ended")
 	}
 	return rest, true
 }

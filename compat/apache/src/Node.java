@@ -178,6 +178,9 @@ final class Node {
         BufferedReader lines = process.inputReader();
         logger = thread(() -> lines.lines().forEach(line -> {
             lastLine = line;
+            if (line.startsWith("panic: ") || line.startsWith("fatal error: ")) {
+                Servers.CRASH.set(line);
+            }
             Worker.LOG.println("node " + id() + ": " + line);
         }));
     }

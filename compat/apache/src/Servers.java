@@ -5,6 +5,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import kafka.server.BrokerServer;
 import kafka.server.ControllerServer;
 import kafka.server.SharedServer;
@@ -15,6 +16,8 @@ import net.bytebuddy.implementation.bind.annotation.This;
 
 /** Finds the node behind each of Kafka's server objects. The state is static, because the patched classes have no field for it. */
 public final class Servers {
+    /** The first line of a node's panic. Tests do not notice one after their last request. */
+    static final AtomicReference<String> CRASH = new AtomicReference<>();
     private static final Map<SharedServer, Node> NODES = new IdentityHashMap<>();
     private static final AtomicLong CALLS = new AtomicLong();
     private static List<String> scramUsers = List.of();

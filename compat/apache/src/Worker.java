@@ -95,7 +95,10 @@ public final class Worker implements TestExecutionListener {
             case ABORTED -> "disabled";
             case SUCCESSFUL -> PATCHED && callsAtStart == Servers.calls() ? "unit" : "pass";
         };
-        if (id.isTest()) {
+        String crash = Servers.CRASH.getAndSet(null);
+        if (crash != null) {
+            forMethods(id, "broken", crash);
+        } else if (id.isTest()) {
             print(word, name(id), message);
         } else if (result.getThrowable().isPresent() && (!began || isMethod(id))) {
             forMethods(id, word, message); // their set-up has failed

@@ -91,10 +91,10 @@ func wildcards(p *syntax.Prog) (n int) {
 	return n
 }
 
-func (p *pattern) resolve(e *regexp.Regexp, topics Topics) {
-	p.expression, p.topics = e, []string{}
+func (p *pattern) resolve(topics Topics) {
+	p.topics = []string{}
 	for name := range topics.Names() {
-		if e.MatchString(name) && (p.sees == nil || p.sees(name)) {
+		if p.expression.MatchString(name) && (p.sees == nil || p.sees(name)) {
 			p.topics = append(p.topics, name)
 		}
 	}
@@ -167,7 +167,7 @@ func (g *Group) resolvePatterns(topics Topics, all bool) (changed bool) {
 		}
 		if p.expression != nil && (all || p.topics == nil) {
 			before := p.topics
-			p.resolve(p.expression, topics)
+			p.resolve(topics)
 			changed = changed || before != nil && !slices.Equal(before, p.topics)
 		}
 	}
