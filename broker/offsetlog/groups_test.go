@@ -66,6 +66,7 @@ func TestRecordsOfClassicGroup(t *testing.T) {
 		}
 	}
 	want := []string{
+		"v3  generation 0", // as in Kafka, a new group has an empty record
 		"v3 consumer generation 1 range led by client-1, client-1 client /127.0.0.1 60000 10000, 17 bytes, all", "offset true",
 		"v3 consumer generation 0", "offset false", "tombstone",
 	}
