@@ -35,6 +35,8 @@ type history struct {
 	empty   map[int32]int64
 	state   metadata.PartitionState
 	unclean bool // a leader may have lacked committed records
+	// passedOver has the complete replicas of an election whose winner had already ended. The next election must not lose their records.
+	passedOver []int32
 
 	// Only tiered runs use these.
 	archive
@@ -357,13 +359,21 @@ func (h *history) lastResort(c *cluster, image *metadata.Image, last, next metad
 		c.fail("%s: broker %d has lost its disk and becomes the leader, but other replicas may have records: %+v", c.name(h.at), next.Leader, next)
 		return
 	}
+	passedOver := h.passedOver
+	h.passedOver = nil
 	// If the only complete replica is an old copy, even a log that is long enough can have other records.
 	outsider := c.onlyVictim != nil && next.Leader != c.onlyVictim.id && slices.Equal(last.Crashed, []int32{c.onlyVictim.id})
 	if !h.trusts(c.node(next.Leader)) || h.pointer.Start >= max(h.end, 1) { // if all records are deleted, any log may win
 		h.rewind(c)
 	} else if end, ok := c.node(next.Leader).end(h.at); !ok || end < h.end || c.node(next.Leader).lossy || outsider {
-		if c.onlyVictim != nil && slices.ContainsFunc(last.Crashed, func(id int32) bool { return id != c.onlyVictim.id && c.node(id).ends[h.at] >= h.end }) {
-			c.fail("%s: broker %d becomes the leader without all committed records, although one of %v has them", c.name(h.at), next.Leader, last.Crashed)
+		crashed := slices.Concat(last.Crashed, passedOver)
+		if c.onlyVictim != nil && slices.ContainsFunc(crashed, func(id int32) bool { return id != c.onlyVictim.id && c.node(id).ends[h.at] >= h.end }) {
+			if b, _ := image.Broker(next.Leader); c.node(next.Leader).process == nil || c.node(next.Leader).process.epoch != b.Epoch {
+				c.note("%s: broker %d wins with the offer of an earlier process, and will never lead in this epoch", c.name(h.at), next.Leader)
+				h.passedOver = crashed
+				return
+			}
+			c.fail("%s: broker %d becomes the leader without all committed records, although one of %v has them", c.name(h.at), next.Leader, crashed)
 		}
 		c.note("%s loses records: all replicas have restarted, and the last leader has lost its records", c.name(h.at))
 		if c.done = c.tiering == nil; !c.done {
