@@ -39,7 +39,7 @@ func Offer(img Cluster, p metadata.PartitionState, offer metadata.Offer, minInsy
 	me := offer.Replica
 	if img.Format() >= metadata.Format5 && !p.Undecided() { // after a rebuild, the logs can have different histories
 		if best, ok := bestOffer(img, p); ok && best.Replica == me {
-			offer.Start = leastStart(img, p, best)
+			offer.Start = leastStart(p, best)
 		}
 		offer.Start = start(offer.Start)
 	}
@@ -64,19 +64,16 @@ func Offer(img Cluster, p metadata.PartitionState, offer metadata.Offer, minInsy
 //
 // Without terms, a log whose records are all deleted has no epoch. A replica is taken to continue it if it has seen this deletion.
 func LongestLog(img Cluster, p metadata.PartitionState) []int32 {
-	if best, ok := bestOffer(img, p); ok && best.Start >= leastStart(img, p, best) {
+	if best, ok := bestOffer(img, p); ok && best.Start >= leastStart(p, best) {
 		return []int32{best.Replica}
 	}
 	return nil
 }
 
-// leastStart returns the log start that a replica needs before it leads. It lacks a deletion if it was not in sync, or if its disk is an old copy.
-func leastStart(img Cluster, p metadata.PartitionState, of metadata.Offer) (start int64) {
-	if img.Format() < metadata.Format6 && slices.Contains(p.Crashed, of.Replica) { // an older broker would never raise its start
-		return 0
-	}
+// leastStart returns the log start that a replica needs before it leads. If it was not in sync, it can have missed a deletion.
+func leastStart(p metadata.PartitionState, of metadata.Offer) (start int64) {
 	for _, o := range p.Offers {
-		if slices.Contains(p.Crashed, o.Replica) {
+		if slices.Contains(p.Crashed, o.Replica) && !slices.Contains(p.Crashed, of.Replica) {
 			start = max(start, min(o.Start, of.End))
 		}
 	}

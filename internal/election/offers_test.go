@@ -64,22 +64,3 @@ func TestEmptiedLogLosesATie(t *testing.T) {
 		t.Errorf("%d leads, want 1", p.Leader)
 	}
 }
-
-// Replica 0 was in sync, but its disk is a copy from before a deletion. A broker of format 5 would never raise its start.
-func TestWinnerRepeatsADeletion(t *testing.T) {
-	for format, want := range map[running]int64{5: 0, 6: 3} {
-		p := metadata.PartitionState{Leader: metadata.NoLeader, LeaderEpoch: 9, Replicas: []int32{0, 1}, LastKnownELR: []int32{0}, Crashed: []int32{0, 1}}
-		starts := []int64{0, 3}
-		for _, id := range []int32{0, 1, 0} {
-			if AsksForOffer(p, id) {
-				p, _ = Offer(format, p, metadata.Offer{Replica: id, LeaderEpoch: 8, End: 5}, 1, func(least int64) int64 {
-					starts[id] = max(starts[id], least)
-					return starts[id]
-				})
-			}
-		}
-		if p.Leader != 0 || starts[0] != want {
-			t.Errorf("format %d: %d leads, and replica 0 starts at %d; want 0 and %d", format, p.Leader, starts[0], want)
-		}
-	}
-}
