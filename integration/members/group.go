@@ -106,7 +106,7 @@ func (g *group) fetchFinal() error {
 // members with the new protocol take their places. This is like a rolling update of an application.
 func (g *group) changeProtocol(ctx context.Context, random *rand.Rand) {
 	for len(g.protocols) > 1 && ctx.Err() == nil {
-		sleep(ctx, time.Duration(2+random.IntN(6))*time.Second)
+		g.run.rest(ctx, time.Duration(2+random.IntN(6))*time.Second)
 		if g.run.calm.Load() {
 			continue
 		}

@@ -113,7 +113,7 @@ func (g *group) runMember(ctx context.Context, slot, n int, random *rand.Rand) {
 		case err != nil:
 			beatAt = time.Time{} // send a heartbeat now: its response tells whether the member is still in the group
 		}
-		sleep(ctx, time.Duration(10+random.IntN(80))*time.Millisecond)
+		g.run.rest(ctx, time.Duration(10+random.IntN(80))*time.Millisecond)
 	}
 }
 

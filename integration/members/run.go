@@ -66,6 +66,11 @@ type Options struct {
 	Replicas          int16 // of each partition
 	MinInsyncReplicas int
 	Seed              uint64
+	// Login has further options of all clients, for brokers with TLS and SASL.
+	Login []kgo.Opt
+	// Slowdown multiplies the pauses between records, commits and changes of the protocol, for a light load. 0 stands for 1. Above 20, members
+	// miss their heartbeats.
+	Slowdown int
 	// Reliable is set if the members never leave, pause or crash, and never change their protocol.
 	Reliable bool
 	// Errorf reports an error that the faults of the test cannot explain. Several goroutines call it.
@@ -78,7 +83,7 @@ func (o Options) client() []kgo.Opt {
 	if o.Dial != nil {
 		opts = append(opts, kgo.Dialer(o.Dial))
 	}
-	return opts
+	return append(opts, o.Login...)
 }
 
 // Run has the members of several groups. The members work until the caller calls Finish or Close. Only one goroutine may call the exported methods.
@@ -188,7 +193,7 @@ const (
 	crashes
 )
 
-// fate chooses the fate of a member. Each member calls it about 20 times per second.
+// fate chooses the fate of a member. Each member calls it about 20 times per second, unless it is slowed down.
 func (r *Run) fate(random *rand.Rand) fate {
 	if r.calm.Load() {
 		return works
@@ -210,6 +215,11 @@ func (r *Run) fate(random *rand.Rand) fate {
 // pause stops a member for a random time, often longer than its session timeout. The member sends no heartbeats during this time.
 func pause(ctx context.Context, random *rand.Rand) {
 	sleep(ctx, time.Duration(random.Int64N(int64(2*shortSession))))
+}
+
+// rest is a pause that Options.Slowdown prolongs.
+func (r *Run) rest(ctx context.Context, d time.Duration) {
+	sleep(ctx, d*time.Duration(max(r.opts.Slowdown, 1)))
 }
 
 func sleep(ctx context.Context, d time.Duration) {

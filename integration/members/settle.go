@@ -79,7 +79,7 @@ func (r *Run) list(ctx context.Context) (map[string]kmsg.ListGroupsResponseGroup
 // misses a change if the group changes back before the next question.
 func (r *Run) countChanges(ctx context.Context) {
 	consumer := make(map[string]bool)
-	for ; ctx.Err() == nil; sleep(ctx, 100*time.Millisecond) {
+	for ; ctx.Err() == nil; r.rest(ctx, 100*time.Millisecond) {
 		listed, err := r.list(ctx)
 		if err != nil {
 			continue

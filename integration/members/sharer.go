@@ -64,7 +64,7 @@ func (s *shares) runMember(ctx context.Context, name string, random *rand.Rand) 
 		if err := m.work(ctx); err != nil {
 			m.leaders = nil
 		}
-		sleep(ctx, time.Duration(10+random.IntN(80))*time.Millisecond)
+		s.run.rest(ctx, time.Duration(10+random.IntN(80))*time.Millisecond)
 	}
 }
 

@@ -62,7 +62,7 @@ func (s *shares) write(ctx context.Context) {
 			s.records++
 			s.history.Ends[r.Partition] = max(s.history.Ends[r.Partition], r.Offset+1)
 		})
-		sleep(ctx, 5*time.Millisecond)
+		s.run.rest(ctx, 5*time.Millisecond)
 	}
 }
 

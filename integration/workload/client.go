@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -214,8 +215,19 @@ func (c *client) options(more ...kgo.Opt) []kgo.Opt {
 	if !c.plain() {
 		opts = append(opts, kgo.TransactionalID(c.name), kgo.TransactionTimeout(TransactionTimeout))
 	}
-	return append(opts, more...)
+	return slices.Concat(opts, c.run.opts.Login, more)
 }
+
+func (c *client) slowed(d time.Duration) time.Duration {
+	return d * time.Duration(max(c.run.opts.Slowdown, 1))
+}
+
+func (c *client) fetchWait() kgo.Opt {
+	return kgo.FetchMaxWait(min(c.slowed(100*time.Millisecond), time.Second))
+}
+
+// rest is the random pause between two writes or transactions.
+func (c *client) rest(atMost time.Duration) bool { return c.pause(c.randomUpTo(c.slowed(atMost))) }
 
 // pause waits for d. It returns false if the client must end.
 func (c *client) pause(d time.Duration) bool {
@@ -246,7 +258,7 @@ func producePlain(c *client) {
 		return
 	}
 	defer cl.Close()
-	for c.pause(c.randomUpTo(50 * time.Millisecond)) {
+	for c.rest(50 * time.Millisecond) {
 		for range 1 + c.randomBelow(4) {
 			// In the history each record is a transaction.
 			txn := c.run.history.begin(c.producer, "")
@@ -269,7 +281,7 @@ func produceTransactions(c *client) {
 		return
 	}
 	defer cl.Close()
-	for c.pause(c.randomUpTo(20 * time.Millisecond)) {
+	for c.rest(20 * time.Millisecond) {
 		if cl.BeginTransaction() != nil {
 			return
 		}
@@ -312,14 +324,14 @@ func consumeProcessProduce(c *client) {
 	}
 	session, err := kgo.NewGroupTransactSession(append(static, c.options(
 		kgo.ConsumerGroup(c.group), kgo.ConsumeTopics(c.run.source), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(100*time.Millisecond),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), c.fetchWait(),
 		kgo.SessionTimeout(sessionTimeout), kgo.HeartbeatInterval(sessionTimeout/10), kgo.RebalanceTimeout(TransactionTimeout))...)...)
 	if err != nil {
 		c.run.opts.Errorf("%v: %v", c, err)
 		return
 	}
 	defer session.CloseAllowingRebalance()
-	for c.pause(c.randomUpTo(20 * time.Millisecond)) {
+	for c.rest(20 * time.Millisecond) {
 		poll, cancel := context.WithTimeout(c.ctx, 200*time.Millisecond)
 		records := session.PollRecords(poll, 1+c.randomBelow(200)).Records()
 		cancel()

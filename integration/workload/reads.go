@@ -16,7 +16,7 @@ import (
 // follow reads the committed records of all partitions until ctx ends.
 func (c *client) follow(ctx context.Context, name string) {
 	cl, err := kgo.NewClient(c.options(
-		kgo.ConsumePartitions(c.run.fromStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(100*time.Millisecond))...)
+		kgo.ConsumePartitions(c.run.fromStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()), c.fetchWait())...)
 	if err != nil {
 		c.run.opts.Errorf("%s: %v", name, err)
 		return
@@ -97,7 +97,8 @@ func (r *Run) readAll(ctx context.Context, level kgo.IsolationLevel, until func(
 	for tp, end := range ends {
 		left[tp] = until(end) > 0
 	}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(r.opts.Brokers...), kgo.ConsumePartitions(r.fromStart()), kgo.FetchIsolationLevel(level), kgo.KeepControlRecords())
+	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(r.opts.Brokers...), kgo.ConsumePartitions(r.fromStart()), kgo.FetchIsolationLevel(level),
+		kgo.KeepControlRecords()}, r.opts.Login...)...)
 	if err != nil {
 		return err
 	}

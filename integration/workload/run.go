@@ -26,7 +26,13 @@ type Options struct {
 	Replicas int16    // of each partition
 	// MinInsyncReplicas is min.insync.replicas of the topics.
 	MinInsyncReplicas int
-	Seed              uint64
+	// Configs are further configurations of the topics.
+	Configs map[string]string
+	// Login has the options for brokers with TLS and SASL. It replaces the dialer, so requests get no faults: a late one could not log in.
+	Login []kgo.Opt
+	// Slowdown multiplies the pauses between the clients' writes, for a light load. 0 stands for 1.
+	Slowdown int
+	Seed     uint64
 	// Count is called for each fault of a client or a request, from several goroutines.
 	Count func(fault string)
 	// Errorf reports an error that ends a client for good. It is called from several goroutines.
@@ -60,7 +66,7 @@ type Run struct {
 
 // Start creates the topics and starts the clients. The caller must call Close. The clients work until Finish or until ctx ends.
 func Start(ctx context.Context, o Options) (*Run, error) {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(o.Brokers...))
+	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(o.Brokers...)}, o.Login...)...)
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,9 @@ func (r *Run) createTopics(ctx context.Context) error {
 		insync := kmsg.NewCreateTopicsRequestTopicConfig()
 		insync.Name, insync.Value = "min.insync.replicas", kmsg.StringPtr(strconv.Itoa(r.opts.MinInsyncReplicas))
 		topic.Configs = append(topic.Configs, insync)
+		for name, value := range r.opts.Configs {
+			topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
+		}
 		req.Topics = append(req.Topics, topic)
 	}
 	resp, err := req.RequestWith(ctx, r.cl)
