@@ -9,6 +9,7 @@ SEEDS ?= 5000
 SEED ?= 0
 PARTITIONS ?= 10000
 IDLE ?= 3m
+SOAK ?= 1h
 IMAGE ?= blumfeld
 
 # Root and packagers install for the whole machine, other users for themselves. Not every shell expands the ~ in PREFIX=~/opt.
@@ -23,7 +24,7 @@ FILES := '{{.ImportPath}} {{.GoFiles}} {{.TestGoFiles}} {{.XTestGoFiles}}'
 SYSTEM_PACKAGES = $(shell { go list -e -f $(FILES) ./...; go list -e -tags system -f $(FILES) ./...; } | sort | uniq -u | cut -d ' ' -f 1 | uniq | grep -v -e /compat/tier -e /compat/mirror -e /compat/windows)
 
 .DEFAULT_GOAL := help
-.PHONY: help build install uninstall dist cluster image test check-all test-system failover race race-core fuzz lint platforms compat bench torture update scale scale-cluster
+.PHONY: help build install uninstall dist cluster image test check-all test-system failover race race-core fuzz lint platforms compat bench soak torture update scale scale-cluster
 
 help: ## list all targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -58,7 +59,7 @@ image: ## build the container image IMAGE=blumfeld; needs docker, podman or buil
 test: ## run the fast tests; they need only Go
 	go test -tags synctests ./...
 
-check-all: ## run all suites except torture and bench, and print their times; FAILED=1 repeats those that failed, QUICK=1 skips the clients' slow cases
+check-all: ## run all suites except torture, soak and bench, and print their times; FAILED=1 repeats those that failed, QUICK=1 skips the clients' slow cases
 	@.ci/all
 
 test-system: ## run the tests with the build tag system: real processes, several etcd voters, network namespaces
@@ -106,6 +107,9 @@ scale: ## measure memory, open files, start and stop of a broker with PARTITIONS
 
 scale-cluster: ## kill and restart three nodes with PARTITIONS=10000 under load, and print times and memory; needs Linux
 	go test -tags system ./integration/cluster -count=1 -timeout 60m -v -run '^TestManyPartitions$$' -partitions $(PARTITIONS)
+
+soak: ## run three nodes under a light load and kills for SOAK=1h; fail if a record is lost, or if a node's memory, files or latency grow; needs Linux
+	go run ./integration/soak -for $(SOAK) -seed $(SEED)
 
 update: ## update running nodes from the released version; needs git and a full clone
 	go test -tags history ./compat/promises -count=1 -timeout 30m -v -run '^TestUpdate$$' -seed $(SEED)
