@@ -16,25 +16,30 @@ const (
 type mappings struct {
 	mu    sync.Mutex
 	spare [][]byte
-	bytes int         // of `spare`
+	bytes int         // that no request has reserved: `spare`, and the unused ends of buffers in use
 	timer *time.Timer // calls `free`
 }
 
-// get returns `size` bytes of any content. A spare buffer fits only if a new one would be as large, so that no request holds more than it has reserved.
+// get returns `size` bytes of any content, in the smallest spare buffer that has room for them.
 func (m *mappings) get(size int) ([]byte, error) {
 	m.mu.Lock()
-	for i, p := range slices.Backward(m.spare) {
-		if size <= cap(p) && cap(p)-size < hugePage {
-			m.spare, m.bytes = slices.Delete(m.spare, i, i+1), m.bytes-cap(p)
-			m.mu.Unlock()
-			return p[:size], nil
+	best := -1
+	for i, p := range m.spare {
+		if size <= cap(p) && (best < 0 || cap(p) <= cap(m.spare[best])) {
+			best = i
 		}
 	}
-	m.mu.Unlock()
-	return mapMemory(size)
+	if best < 0 {
+		m.mu.Unlock()
+		return mapMemory(size)
+	}
+	defer m.mu.Unlock()
+	p := m.spare[best]
+	m.spare, m.bytes = slices.Delete(m.spare, best, best+1), m.bytes-wholePages(size)
+	return p[:size], nil
 }
 
-// put takes back a buffer that `get` returned. The oldest spare buffers make room for it.
+// put takes back a buffer that `get` returned, with the same length. The oldest spare buffers make room for it.
 func (m *mappings) put(p []byte) {
 	if cap(p) > spareBytes {
 		unmapMemory(p)
@@ -42,7 +47,7 @@ func (m *mappings) put(p []byte) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.spare, m.bytes = append(m.spare, p), m.bytes+cap(p)
+	m.spare, m.bytes = append(m.spare, p), m.bytes+wholePages(len(p))
 	m.shrink(spareBytes)
 	if m.timer == nil {
 		m.timer = time.AfterFunc(spareTime, m.free)
@@ -61,9 +66,9 @@ func (m *mappings) free() {
 	m.shrink(0)
 }
 
-// shrink frees the oldest spare buffers until at most `limit` bytes are left. The caller holds mu.
+// shrink frees the oldest spare buffers while `bytes` is above the limit. The caller holds mu.
 func (m *mappings) shrink(limit int) {
-	for m.bytes > limit {
+	for m.bytes > limit && len(m.spare) > 0 {
 		m.bytes -= cap(m.spare[0])
 		unmapMemory(m.spare[0])
 		m.spare = slices.Delete(m.spare, 0, 1)

@@ -25,10 +25,12 @@ func TestSpareMappings(t *testing.T) {
 		}
 		for range 2 {
 			m.put(get("the first frame, or one after a pause", hugePage+1, false))
-			m.put(get("a smaller frame", hugePage, false))
+			m.put(get("a smaller frame", hugePage, true))
 			m.put(get("a larger frame", 2*hugePage+1, false))
 			held := get("a similar frame", 2*hugePage, true)
-			m.put(get("a frame beside it", 2*hugePage, false))
+			larger := get("a frame beside it, in the larger buffer", 2*hugePage, true)
+			m.put(get("a third frame", 2*hugePage, false))
+			m.put(larger)
 			m.put(held)
 			for range 2 {
 				m.put(get("a frame beyond the limit", spareBytes+1, false))
@@ -38,7 +40,13 @@ func TestSpareMappings(t *testing.T) {
 				m.put(get("a steady stream", hugePage, true))
 			}
 			m.put(get("a frame that displaces all others", spareBytes, false))
-			m.put(get("a frame after it", 2*hugePage, false))
+			held = get("a small frame in that buffer", hugePage, true)
+			for range 2 {
+				m.put(get("a frame beside it, whose buffer would exceed the limit", 2*hugePage, false))
+			}
+			wait.Pass(2 * spareTime)
+			m.put(held)
+			m.put(get("a frame that needs the whole limit again", spareBytes, true))
 			wait.Pass(2 * spareTime)
 		}
 	})

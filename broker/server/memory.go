@@ -113,12 +113,13 @@ func (s *portion) take(ctx context.Context, n int64) error {
 // halve the CPU time that the kernel needs to receive requests of 5 MB.
 const hugePage = 2 << 20
 
+func wholePages(size int) int { return (size + hugePage - 1) &^ (hugePage - 1) }
+
 // mapMemory returns `size` bytes of zeroed memory outside the heap. A page uses memory
 // only after the first write to this page. unmapMemory returns the pages to the system
 // immediately.
 func mapMemory(size int) ([]byte, error) {
-	whole := (size + hugePage - 1) &^ (hugePage - 1)
-	p, err := system.Allocate(whole)
+	p, err := system.Allocate(wholePages(size))
 	if err != nil {
 		return nil, err
 	}
