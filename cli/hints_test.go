@@ -47,7 +47,7 @@ func TestHints(t *testing.T) {
 }
 
 func TestHintsLeadSomewhere(t *testing.T) {
-	root := newRoot(&call.Call{Terminal: new(terminal.Terminal)})
+	root := newRoot(&call.Call{Terminal: new(terminal.Terminal)}, "help")
 	exists := func(line string) bool {
 		_, rest, err := root.Find(strings.Fields(line))
 		return err == nil && len(rest) == 0

@@ -44,7 +44,7 @@ func Run(args []string, stdin *os.File, stdout, stderr io.Writer) int {
 
 // Execute executes a command line until it is done or ctx ends, and returns the exit code.
 func Execute(ctx context.Context, c *call.Call, args []string) int {
-	root := newRoot(c)
+	root := newRoot(c, args...)
 	root.SetArgs(append([]string{}, args...)) // with nil, cobra would read os.Args
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
@@ -95,7 +95,24 @@ func clusterCommands(c *call.Call) []*cobra.Command {
 	return append(commands, access.Commands(c)...)
 }
 
-func newRoot(c *call.Call) *cobra.Command {
+// onlyStartsBroker reports whether a command line has nothing but the flags of a node and its file of properties.
+func onlyStartsBroker(f *flags, args []string) bool {
+	for i := 0; i < len(args); i++ {
+		name, isFlag := strings.CutPrefix(args[i], "--")
+		name, _, hasValue := strings.Cut(name, "=")
+		switch flag := f.Lookup(name); {
+		case !strings.HasPrefix(args[i], "-") && strings.HasSuffix(args[i], ".properties"):
+		case !isFlag || flag == nil:
+			return false
+		case !hasValue && flag.NoOptDefVal == "":
+			i++
+		}
+	}
+	return true
+}
+
+// newRoot leaves out the commands if these arguments need none, because they would delay the start of a broker.
+func newRoot(c *call.Call, args ...string) *cobra.Command {
 	f := newFlags(c.Getenv)
 	root := &cobra.Command{
 		Use: "blumfeld [server.properties]", Short: "run a broker until SIGINT or SIGTERM", Args: cobra.ArbitraryArgs, Version: versionText(),
@@ -119,6 +136,9 @@ func newRoot(c *call.Call) *cobra.Command {
 	root.Flags().SortFlags = false
 	root.Flags().AddFlagSet(f.FlagSet)
 	root.Flags().Bool("version", false, "print the version, the commit and the version of Kafka that Blumfeld matches")
+	if onlyStartsBroker(f, args) {
+		return root
+	}
 	root.AddGroup(
 		&cobra.Group{ID: clusterGroup, Title: "Work with a running cluster, at localhost:9092, -b HOST:PORT or a profile:"},
 		&cobra.Group{ID: nodeGroup, Title: "Look after one node; give these commands the flags of the node:"},
