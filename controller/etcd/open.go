@@ -370,7 +370,7 @@ func (s *Store) awaitLeader(ctx context.Context) error {
 func (s *Store) elect(ctx context.Context) error {
 	const pause = 200 * time.Microsecond
 	me := s.server.MemberID()
-	for s.server.Leader() == 0 {
+	for elected := s.server.LeaderChangedNotify(); s.server.Leader() == 0; elected = s.server.LeaderChangedNotify() {
 		applied := s.allApplied()
 		alone := votesAlone(s.server)
 		if applied && !alone && s.peers != nil {
@@ -383,6 +383,7 @@ func (s *Store) elect(ctx context.Context) error {
 			}
 		}
 		select {
+		case <-elected: // the timers of an idle process are a millisecond late
 		case <-time.After(pause):
 		case <-s.fatal.failing:
 			return s.fatal.failed()
