@@ -61,7 +61,7 @@ func fetch(_ context.Context, d *Deps, r *Request) Reply {
 }
 
 func (o *fetchOp) scope() fetchScope {
-	t := fetchScope{access: o.r.Access, follower: o.follower, rack: o.rack, version: o.r.Version, readCommitted: o.readCommitted}
+	t := fetchScope{access: o.r.Access.mark(), follower: o.follower, rack: o.rack, version: o.r.Version, readCommitted: o.readCommitted}
 	if o.follower.id >= 0 {
 		b, _ := o.d.Controller.Image().Broker(o.follower.id)
 		t.registration = b.Epoch

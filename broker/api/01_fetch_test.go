@@ -37,7 +37,9 @@ func fetchPart(partition int32, offset int64) kmsg.FetchRequestTopicPartition {
 // encode the response, so the records are still slices of the log.
 func (f *fixture) fetchReply(ctx context.Context, req *kmsg.FetchRequest) Reply {
 	f.Helper()
-	reply := fetch(ctx, f.Deps, f.request(req))
+	r := f.request(req)
+	r.Access = f.AccessOf(f.sender, f.host)
+	reply := fetch(ctx, f.Deps, r)
 	for reply.Wait != nil {
 		reply = reply.Wait(ctx)
 	}

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"slices"
+	"weak"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -43,6 +44,19 @@ func (d *Deps) AccessOf(who Identity, host string) Access {
 	return Access{
 		policy: d.Policy, acls: image.ACLIndex(), client: acl.Client{Principal: who.Principal, Host: host}, d: d, sender: d.senderOf(who),
 	}
+}
+
+// accessMark is equal for two Accesses only if they give the same answers. It keeps no ACLs alive, so it may outlive its request.
+type accessMark struct {
+	rest   Access // without the two below
+	acls   weak.Pointer[acl.Index]
+	sender weak.Pointer[Access]
+}
+
+func (a Access) mark() accessMark {
+	m := accessMark{a, weak.Make(a.acls), weak.Make(a.sender)}
+	m.rest.acls, m.rest.sender = nil, nil
+	return m
 }
 
 func (a *Access) decide(op acl.Operation, r acl.Resource) acl.Decision {

@@ -25,6 +25,11 @@ const (
 // (Kafka's MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS).
 const minEvictionAge = 2 * time.Minute
 
+// abandonedAfter is the idle time after which a session ends although the cache has room.
+//
+// Deviation: Kafka keeps it until it needs the slot. But each killed consumer or follower leaves a session, with all its partitions.
+const abandonedAfter = 10 * time.Minute
+
 // maxCachedPartitions limits the number of partitions in all sessions together. A
 // partition takes about 400 bytes. A request can also name topics that do not exist, with
 // very long names. So each nameUnit bytes of a topic name count as one more partition.
@@ -46,6 +51,7 @@ type FetchSessions struct {
 	mu         sync.Mutex
 	sessions   map[int32]*fetchSession
 	partitions int // sum of fetchSession.counted over all sessions
+	swept      time.Time
 }
 
 // NewFetchSessions returns a cache for at most `slots` sessions.
@@ -231,6 +237,7 @@ func (c *FetchSessions) open(principal string, in *kmsg.FetchRequest, scope fetc
 	if s.size == 0 || c.slots <= 0 {
 		return nil
 	}
+	c.sweep(now)
 	full := func() bool { return len(c.sessions) >= c.slots || c.partitions+s.size > c.limit }
 	if full() {
 		c.evict(now)
@@ -245,6 +252,19 @@ func (c *FetchSessions) open(principal string, in *kmsg.FetchRequest, scope fetc
 	c.sessions[s.id] = s
 	c.partitions += s.size
 	return s
+}
+
+// sweep removes abandoned sessions. Only new sessions make the cache grow, so it needs no timer.
+func (c *FetchSessions) sweep(now time.Time) {
+	if now.Sub(c.swept) < abandonedAfter/10 {
+		return
+	}
+	c.swept = now
+	for _, s := range c.sessions {
+		if now.Sub(s.lastUsed) >= abandonedAfter {
+			c.remove(s)
+		}
+	}
 }
 
 // evict removes the session with the longest idle time, if this time is at least

@@ -45,7 +45,7 @@ func (c *cachedPartition) sent(p *kmsg.FetchResponseTopicPartition) {
 
 // fetchScope is everything outside a partition that decides its response. If a request has another scope than the one before, no partition rests.
 type fetchScope struct {
-	access        Access
+	access        accessMark
 	follower      follower
 	registration  int64 // the broker epoch of the follower, according to the metadata
 	rack          string

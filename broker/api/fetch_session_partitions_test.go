@@ -62,7 +62,7 @@ func (c *sessionClient) answered(reply Reply) (all []kmsg.FetchResponseTopicPart
 func (c *sessionClient) due() int {
 	req := c.request()
 	o := &fetchOp{d: c.f.Deps, r: c.f.request(req), follower: c.f.Sessions.sessions[req.SessionID].scope.follower}
-	o.r.Access = c.f.Sessions.sessions[req.SessionID].scope.access
+	o.r.Access = c.f.AccessOf(c.f.sender, c.f.host)
 	if err := c.f.Sessions.begin(o, req); err != nil {
 		c.f.Fatal(err)
 	}

@@ -1,13 +1,18 @@
 package api
 
 import (
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"blumfeld/integration/wait"
+	"blumfeld/security/acl"
 )
 
 // sessionRequest returns a request for partitions 0 to n-1 of a topic in a session.
@@ -88,4 +93,40 @@ func TestSessionRemovedWhileItGrows(t *testing.T) {
 	}
 	equal(t, "number of sessions", len(f.Sessions.sessions), 0)
 	equal(t, "partitions in all sessions", f.Sessions.partitions, 0)
+}
+
+// A client that dies leaves its session behind. Each such session must not hold a copy of all ACLs.
+func TestSessionKeepsNoOldACLs(t *testing.T) {
+	f := newFixture(t)
+	f.topic("t", 3)
+	f.Policy, f.sender = new(acl.Policy), Identity{Principal: "User:reader"}
+	f.allow(acl.Read, acl.Topic("t"))
+	c := f.restingSession(sessionRequest(0, 0, "t", 3))
+	old := weak.Make(f.Controller.Image().ACLIndex())
+	f.allow(acl.Read, acl.Topic("other"))
+	wait.Until(t, "the old ACLs are garbage", func() bool {
+		runtime.GC()
+		return old.Value() == nil
+	})
+	equal(t, "partitions that are due after a change of the ACLs", c.due(), 3)
+}
+
+func TestAbandonedSessionsEnd(t *testing.T) {
+	f := newFixture(t)
+	now := time.Now()
+	f.Sessions.now = func() time.Time { return now }
+	abandoned, used := openSession(t, f, 5), openSession(t, f, 2)
+	next := func(s *fetchSession) error {
+		_, _, err := begin(f, sessionRequest(s.id, s.epoch, "t", 1))
+		return err
+	}
+	now = now.Add(9 * time.Minute)
+	openSession(t, f, 1)
+	equal(t, "partitions in all sessions after 9 minutes", f.Sessions.partitions, 8)
+	equal(t, "error of the session in use", code(next(used)), 0)
+	now = now.Add(2 * time.Minute)
+	openSession(t, f, 1)
+	equal(t, "partitions in all sessions after 11 minutes", f.Sessions.partitions, 4)
+	equal(t, "error of the session in use", code(next(used)), 0)
+	equal(t, "error of the abandoned session", code(next(abandoned)), kerr.FetchSessionIDNotFound.Code)
 }
