@@ -200,11 +200,7 @@ func (l *link) readFrame(in *bufio.Reader) (*[]byte, error) {
 		return nil, fmt.Errorf("response of %d bytes, want 4 to %d", size, l.peer.opts.MaxResponse)
 	}
 	l.peer.receiving.Store(true)
-	frame, _ := l.peer.frames.Get().(*[]byte)
-	if frame == nil {
-		frame = new([]byte)
-	}
-	*frame = (*frame)[:0]
+	frame := l.peer.frames.get()
 	for len(*frame) < size {
 		at := len(*frame)
 		// If the frame has the memory of an earlier response, it uses all of this memory in one step. Otherwise

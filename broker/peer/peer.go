@@ -40,7 +40,7 @@ type Options struct {
 type Peer struct {
 	opts   Options
 	format *kmsg.RequestFormatter
-	frames sync.Pool // *[]byte; the memory of earlier responses
+	frames frames
 	ctx    context.Context
 	cancel context.CancelFunc
 	links  sync.WaitGroup // the reader goroutines
@@ -82,14 +82,14 @@ func (p *Peer) Close() {
 type Response struct {
 	Body  kmsg.Response
 	frame *[]byte
-	pool  *sync.Pool
+	pool  *frames
 }
 
 // Release gives the memory of the response back. After that, the byte slices in Body are invalid. A Response that is never
 // released is collected as garbage.
 func (r Response) Release() {
 	if r.pool != nil {
-		r.pool.Put(r.frame)
+		r.pool.put(r.frame)
 	}
 }
 
