@@ -35,10 +35,9 @@ func settings() []string {
 		producer.id.expiration.ms=60000 producer.id.expiration.check.interval.ms=10000
 		transactional.id.expiration.ms=60000 transaction.remove.expired.transaction.cleanup.interval.ms=10000
 		transaction.abort.timed.out.transaction.cleanup.interval.ms=1000
-		log.retention.check.interval.ms=5000 log.cleaner.delete.retention.ms=60000
+		log.roll.ms=60000 log.retention.ms=240000 log.retention.check.interval.ms=5000 log.cleaner.delete.retention.ms=60000
 		offsets.topic.num.partitions=12 share.coordinator.state.topic.num.partitions=12
-		offsets.topic.segment.bytes=65536 share.coordinator.state.topic.segment.bytes=65536
-		share.coordinator.state.topic.prune.interval.ms=30000
+		share.coordinator.state.topic.segment.bytes=1048576 share.coordinator.state.topic.prune.interval.ms=30000
 		blumfeld.tier.upload.ms=30000 remote.log.manager.task.interval.ms=5000`)...)
 }
 
@@ -95,6 +94,18 @@ func (c *cluster) createTopic(ctx context.Context, name string, partitions int32
 	return retry(ctx, "create the topic "+name, func(ctx context.Context) error {
 		_, err := c.admin.CreateTopic(ctx, partitions, nodes, values, name)
 		return except(err, kerr.TopicAlreadyExists)
+	})
+}
+
+// rollSharesBySize exempts the states of share groups from log.roll.ms. Their logs are pruned by the number of records, so a quiet one would
+// collect a segment for each record.
+func (c *cluster) rollSharesBySize(ctx context.Context) error {
+	return retry(ctx, "configure the states of share groups", func(ctx context.Context) error {
+		results, err := c.admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "segment.ms", Value: new("604800000")}}, "__share_group_state")
+		if err != nil {
+			return err
+		}
+		return results[0].Err
 	})
 }
 

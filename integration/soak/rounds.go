@@ -57,6 +57,9 @@ func (s *soak) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer groups.Close()
+	if err := s.rollSharesBySize(ctx); err != nil {
+		return err
+	}
 
 	s.round.Store(1)
 	began := time.Now()
@@ -106,7 +109,7 @@ func (s *soak) runRound(ctx context.Context, n int, end time.Time) error {
 	length := s.length / rounds
 	until := func(percent time.Duration) { backoff.Sleep(ctx, time.Until(end)-length*(100-percent)/100) }
 	clients, err := workload.Start(ctx, workload.Options{Brokers: s.Addrs(), Login: s.login, Replicas: nodes, MinInsyncReplicas: 2, Slowdown: 140,
-		Configs: map[string]string{"remote.storage.enable": "true", "segment.ms": "60000", "local.retention.ms": "10000"},
+		Configs: map[string]string{"remote.storage.enable": "true", "retention.ms": "-1", "local.retention.ms": "10000"},
 		Seed:    s.random.Uint64(), Count: func(string) {}, Errorf: s.errorf})
 	if err != nil {
 		return err

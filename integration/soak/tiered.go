@@ -30,8 +30,7 @@ func valueAt(partition int32, offset int64) []byte {
 
 // tiered runs an idempotent producer, whose requests give the latency. One reader follows it, and others read each record from the tier.
 func (s *soak) tiered(ctx, ending context.Context) (string, error) {
-	if err := s.createTopic(ctx, tieredTopic, nodes, "remote.storage.enable=true", "segment.ms=10000", "local.retention.ms=5000",
-		"retention.ms=240000"); err != nil {
+	if err := s.createTopic(ctx, tieredTopic, nodes, "remote.storage.enable=true", "segment.ms=10000", "local.retention.ms=5000"); err != nil {
 		return "", err
 	}
 	cl, err := s.client(kgo.WithHooks(s.gauge), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
