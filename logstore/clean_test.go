@@ -267,6 +267,24 @@ func TestCleanStops(t *testing.T) {
 }
 
 // TestThrottle checks that all callers together stay below the rate. Idle time must not allow a higher rate later.
+func TestLogIsDeletedBeforeItsTurn(t *testing.T) {
+	var dirty *Log
+	d := sure(OpenDir(vfs.NewMem(nil), "/data", DirOptions{NodeID: 1, Manual: true, Now: func() time.Time {
+		if dirty != nil && dirty.cleanDue.Swap(false) { // the cleaner looks at the next log
+			must(t, dirty.dir.Delete(dirty))
+		}
+		return time.UnixMilli(startMs)
+	}}))
+	defer d.Close()
+	dirty = cleanable(t, d)
+	dirty.SetHighWatermark(dirty.Offsets().LogEnd)
+	next := sure(d.Open("next", 0, uuid{9}, compactConfig()))
+	NewCleaner(d.logger).CleanDirtiest(t.Context(), []*Log{dirty, next}, unlimitedCleaner)
+	if failed := d.Work().FailedCleanings.Load(); !dirty.closed.Load() || failed != 0 {
+		t.Errorf("deleted: %v, failed cleanings: %d; want true and 0", dirty.closed.Load(), failed)
+	}
+}
+
 func TestThrottle(t *testing.T) {
 	now := time.UnixMilli(startMs)
 	var slept time.Duration

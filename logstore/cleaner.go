@@ -112,6 +112,9 @@ var errCleanAborted = errors.New("cleaning was aborted")
 
 // handleCleanError logs an error of a cleaning. If the records are damaged or invalid, the log is not cleaned again.
 func (l *Log) handleCleanError(err error) {
+	if errors.Is(err, ErrClosed) {
+		return // deleted or moved since the cleaner has chosen it
+	}
 	l.dir.work.FailedCleanings.Add(1)
 	var code *kerr.Error
 	if err = l.failed("clean", err); !errors.As(err, &code) || code == kerr.KafkaStorageError {
