@@ -7,6 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// keepAccessTime spares the first read after each write an entry in the file system's journal.
+const keepAccessTime = unix.O_NOATIME
+
 func syncData(fd int) error { return unix.Fdatasync(fd) }
 
 // blockSize returns the unit of the block counts. On Linux f_bsize is only the preferred size of a transfer.

@@ -8,6 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+const keepAccessTime = 0
+
 // syncData uses F_FULLFSYNC on darwin, because fsync on darwin leaves data in the cache of the drive.
 func syncData(fd int) error {
 	if runtime.GOOS != "darwin" {

@@ -30,7 +30,9 @@ func uninterrupted(op, name string, call func() error) error {
 func open(name string, flags int) (*osFile, error) {
 	var fd int
 	err := uninterrupted("open", name, func() (err error) {
-		fd, err = unix.Open(name, flags|unix.O_CLOEXEC, 0o644)
+		if fd, err = unix.Open(name, flags|unix.O_CLOEXEC|keepAccessTime, 0o644); err == unix.EPERM { // only the owner may ask for that
+			fd, err = unix.Open(name, flags|unix.O_CLOEXEC, 0o644)
+		}
 		return err
 	})
 	if err != nil {
@@ -74,11 +76,11 @@ func (OS) RemoveAll(name string) error { return os.RemoveAll(name) }
 
 // ReadDir implements FS.
 func (OS) ReadDir(name string) ([]Entry, error) {
-	f, err := os.OpenFile(name, os.O_RDONLY|unix.O_DIRECTORY, 0)
+	f, err := open(name, unix.O_RDONLY|unix.O_DIRECTORY) // os.Open would try the poller, with five more system calls
 	if err != nil {
 		return nil, err
 	}
-	return entriesOf(f)
+	return entriesOf(os.NewFile(uintptr(f.fd), name))
 }
 
 // Readlink implements LinkReader.
