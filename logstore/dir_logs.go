@@ -18,11 +18,15 @@ func (d *Dir) Logs() []FoundLog {
 	if d.Offline() != nil {
 		return nil
 	}
-	found, err := list(d.fs, d.path, func(tp topicPartition) ([16]byte, bool) {
-		r := d.record(tp)
-		return r.TopicID, r.Files != 0
-	})
-	if err != nil {
+	found, err := logFolders(d.fs, d.path)
+	var unknown []*FoundLog
+	for i, f := range found {
+		r := d.record(topicPartition{f.Topic, f.Partition})
+		if found[i].TopicID = r.TopicID; r.Files == 0 {
+			unknown = append(unknown, &found[i])
+		}
+	}
+	if err = cmp.Or(err, d.inParallel(len(unknown), func(i int) error { return unknown[i].readID(d.fs, d.path) })); err != nil {
 		d.fail(err)
 		return nil
 	}
@@ -39,16 +43,30 @@ const metadataFolder = "__cluster_metadata-0"
 // Errors: kerr.InconsistentTopicID if the folder belongs to another topic with the same name;
 // kerr.InvalidTopicException; kerr.KafkaStorageError.
 func (d *Dir) Open(topic string, partition int32, topicID [16]byte, cfg Config) (*Log, error) {
-	return d.openLog(topicPartition{topic, partition}, topicID, cfg, false)
+	return d.openLog(topicPartition{topic, partition}, topicID, cfg, openAny)
 }
 
 // OpenWhole is like Open, but returns a [*Shortfall] for a log that lacks flushed records, and for a folder with data and without a topic id.
 // Open accepts such a log as it is.
 func (d *Dir) OpenWhole(topic string, partition int32, topicID [16]byte, cfg Config) (*Log, error) {
-	return d.openLog(topicPartition{topic, partition}, topicID, cfg, true)
+	return d.openLog(topicPartition{topic, partition}, topicID, cfg, openComplete)
 }
 
-func (d *Dir) openLog(tp topicPartition, topicID [16]byte, cfg Config, whole bool) (*Log, error) {
+// OpenFound is OpenWhole for a log that Logs has just returned. It does not read the topic id again.
+func (d *Dir) OpenFound(f FoundLog, cfg Config) (*Log, error) {
+	return d.openLog(topicPartition{f.Topic, f.Partition}, f.TopicID, cfg, openFound)
+}
+
+// openMode tells Open, OpenWhole and OpenFound apart.
+type openMode int8
+
+const (
+	openAny openMode = iota
+	openComplete
+	openFound
+)
+
+func (d *Dir) openLog(tp topicPartition, topicID [16]byte, cfg Config, mode openMode) (*Log, error) {
 	if err := d.usable(); err != nil {
 		return nil, err
 	}
@@ -57,11 +75,11 @@ func (d *Dir) openLog(tp topicPartition, topicID [16]byte, cfg Config, whole boo
 		d.ignoresCase && strings.EqualFold(folder, metadataFolder) {
 		return nil, fmt.Errorf("log %q: %w", folder, kerr.InvalidTopicException)
 	}
-	return d.openIn(folder, tp, topicID, cfg, whole)
+	return d.openIn(folder, tp, topicID, cfg, mode)
 }
 
 // openIn opens the log in the given folder.
-func (d *Dir) openIn(folder string, tp topicPartition, topicID [16]byte, cfg Config, whole bool) (*Log, error) {
+func (d *Dir) openIn(folder string, tp topicPartition, topicID [16]byte, cfg Config, mode openMode) (*Log, error) {
 	now := d.nowMs()
 	d.mu.Lock()
 	if d.closed {
@@ -90,10 +108,10 @@ func (d *Dir) openIn(folder string, tp topicPartition, topicID [16]byte, cfg Con
 			break
 		}
 		r.Files, r.opening = 0, &opening{log: l}
-		l.usage.awake, l.usage.used = true, true
+		l.usage.awake, l.usage.used, l.idIsRead = true, true, mode == openFound
 		r.opening.done.Add(1)
 		d.mu.Unlock()
-		if err := d.loadOpening(l, r, folder, whole); err != nil {
+		if err := d.loadOpening(l, r, folder, mode != openAny); err != nil {
 			return nil, err
 		}
 	}

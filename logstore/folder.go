@@ -45,8 +45,10 @@ func (f *folder) entry(base int64) (s manifest.Segment, ok bool) {
 	return s, false
 }
 
-func (f *folder) has(base int64, suffix string) bool {
-	_, found := slices.BinarySearchFunc(f.entries, fileName("", base, suffix), func(e vfs.Entry, name string) int { return strings.Compare(e.Name, name) })
+func (f *folder) has(base int64, suffix string) bool { return f.hasName(fileName("", base, suffix)) }
+
+func (f *folder) hasName(name string) bool {
+	_, found := slices.BinarySearchFunc(f.entries, name, func(e vfs.Entry, name string) int { return strings.Compare(e.Name, name) })
 	return found
 }
 

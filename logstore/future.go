@@ -128,7 +128,7 @@ func (d *Dir) OpenFuture(topic string, partition int32, topicID [16]byte, cfg Co
 			folder = f.folder
 		}
 	}
-	return d.openIn(folder, tp, topicID, cfg, false)
+	return d.openIn(folder, tp, topicID, cfg, openAny)
 }
 
 // TruncateToPrefixOf truncates a future log so that it is a prefix of another log. It removes records that are not in

@@ -23,28 +23,34 @@ func (f FoundLog) Folder() string { return topicPartition{f.Topic, f.Partition}.
 // List returns the logs in a directory, sorted by topic and partition. It follows links. It writes nothing, so it can also read the
 // directory of another broker. The other broker must be stopped, because its files must not change during the call.
 func List(fsys vfs.FS, dir string) ([]FoundLog, error) {
-	return list(fsys, dir, func(topicPartition) ([16]byte, bool) { return [16]byte{}, false })
+	found, err := logFolders(fsys, dir)
+	if err != nil {
+		return nil, err
+	}
+	for i := range found {
+		if err := found[i].readID(fsys, dir); err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
 }
 
-// list is List for a caller that knows some topic ids.
-func list(fsys vfs.FS, dir string, knownID func(topicPartition) ([16]byte, bool)) ([]FoundLog, error) {
+func (f *FoundLog) readID(fsys vfs.FS, dir string) (err error) {
+	f.TopicID, err = readPartitionMetadata(fsys, path.Join(dir, f.Folder(), partitionMetadataFile))
+	return err
+}
+
+// logFolders is List without the topic ids.
+func logFolders(fsys vfs.FS, dir string) ([]FoundLog, error) {
 	names, err := folders(fsys, dir)
 	if err != nil {
 		return nil, err
 	}
 	found := slices.Grow([]FoundLog(nil), len(names))
 	for _, name := range names {
-		tp, ok := parseLogFolder(name)
-		if !ok || name == metadataFolder {
-			continue
+		if tp, ok := parseLogFolder(name); ok && name != metadataFolder {
+			found = append(found, FoundLog{Topic: tp.topic, Partition: tp.partition})
 		}
-		id, known := knownID(tp)
-		if !known {
-			if id, err = readPartitionMetadata(fsys, path.Join(dir, name, partitionMetadataFile)); err != nil {
-				return nil, err
-			}
-		}
-		found = append(found, FoundLog{Topic: tp.topic, Partition: tp.partition, TopicID: id})
 	}
 	return found, nil
 }

@@ -80,7 +80,7 @@ func (l *Log) loadSegments(f folder, whole bool) error {
 		return l.loadEmpty(l.logStart.Load())
 	}
 	l.segments.Store(&segments)
-	if err := l.loadEpochs(clean); err != nil {
+	if err := l.loadEpochs(&f); err != nil {
 		return err
 	}
 	recoveredFrom := int64(math.MaxInt64) // recovery reads the batches from this offset on
@@ -218,7 +218,10 @@ func (l *Log) loadEmpty(start int64) error {
 
 // loadTopicID compares the topic id that the caller expects with the id in the folder.
 func (l *Log) loadTopicID(entries []vfs.Entry, whole bool) error {
-	l.noteIDFile()
+	if l.noteIDFile(); l.idIsRead {
+		l.idIsRead = false
+		return nil
+	}
 	have, err := readPartitionMetadata(l.dir.fs, l.file(partitionMetadataFile))
 	if err != nil {
 		return err
@@ -312,17 +315,20 @@ func (l *Log) foundSegment(f *folder, file segmentFile) *segment {
 	return s
 }
 
-func (l *Log) loadEpochs(clean bool) error {
+func (l *Log) loadEpochs(f *folder) error {
+	if !f.hasName(leaderEpochFile) {
+		return l.learnEpochs(f.clean)
+	}
 	p, err := vfs.ReadFile(l.dir.fs, l.file(leaderEpochFile), checkpoint.MaxBytes)
-	if errors.Is(err, fs.ErrNotExist) {
-		return l.learnEpochs(clean)
+	if errors.Is(err, fs.ErrNotExist) { // a link that leads nowhere
+		return l.learnEpochs(f.clean)
 	}
 	if err != nil {
 		return err
 	}
 	if err := l.epochs.Load(p); err != nil {
 		l.logger().Warn("unreadable leader epochs", "file", l.file(leaderEpochFile), "err", err)
-		return l.learnEpochs(clean)
+		return l.learnEpochs(f.clean)
 	}
 	return nil
 }

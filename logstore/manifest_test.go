@@ -93,6 +93,27 @@ func TestCostFollowsChange(t *testing.T) {
 	}
 }
 
+// A node can have many small logs to recover, so each call of the file system counts.
+func TestRecoveryOfSmallLogOnlyReads(t *testing.T) {
+	mem := vfs.NewMem(nil)
+	d, l := openWhole(t, mem)
+	appendValues(l, 1)
+	killed := mem.Clone()
+	must(t, d.Close())
+	var ops []string
+	d = sure(openSummarizing(t, vfs.Inject(killed, func(op vfs.Op) error {
+		if strings.HasPrefix(op.Path, "/data/t-0/") && !slices.Contains([]vfs.OpKind{vfs.OpStat, vfs.OpSize, vfs.OpRead, vfs.OpClose}, op.Kind) {
+			ops = append(ops, string(op.Kind)+" "+path.Base(op.Path))
+		}
+		return nil
+	})))
+	defer d.Close()
+	l = sure(d.OpenFound(d.Logs()[0], sleepConfig()))
+	if want := []string{"open partition.metadata", "open 00000000000000000000.log"}; !slices.Equal(ops, want) || l.Offsets().LogEnd != 1 {
+		t.Errorf("the log ends at %d after %q, want 1 after %q", l.Offsets().LogEnd, ops, want)
+	}
+}
+
 func TestDeletionNeedsNoRoomForItsExport(t *testing.T) {
 	d, l := openWhole(t, vfs.Inject(stoppedLog(t, 40), func(op vfs.Op) error {
 		if op.Kind == vfs.OpWrite && strings.Contains(op.Path, logStartFile) {

@@ -182,7 +182,10 @@ func (s *survey) openLogs(dirs []*directory, o Opening) {
 
 // openListed opens a log if it is whole. `anonymous` says that its folder has no topic id, and that f has the id from the directory's list.
 func (d *directory) openListed(f logstore.FoundLog, anonymous bool, config logstore.Config) (*logstore.Log, error) {
-	if anonymous && !d.hasFlushed(f) && !d.HadCleanShutdown() {
+	if !anonymous {
+		return d.OpenFound(f, config)
+	}
+	if !d.hasFlushed(f) && !d.HadCleanShutdown() {
 		return d.Open(f.Topic, f.Partition, f.TopicID, config) // a power failure can take the id before the first flush
 	}
 	return d.OpenWhole(f.Topic, f.Partition, f.TopicID, config)
