@@ -62,10 +62,14 @@ func (l *Live) RecoveryThreads(image *metadata.Image) int {
 	return config.NumRecoveryThreadsPerDataDir.Of(l.At(image))
 }
 
+// openersPerThread is how many logs a start opens at once for each recovery thread. A log that is not in the page cache needs several small
+// reads, one after the other, and a disk serves many of them as fast as one.
+const openersPerThread = 8
+
 // Opening returns the settings with which a start opens the logs.
 func (l *Live) Opening(image *metadata.Image) inventory.Opening {
 	return inventory.Opening{
 		Config:  func(t *metadata.Topic) logstore.Config { return l.Topic(image, t).Log },
-		Threads: l.RecoveryThreads(image),
+		Threads: openersPerThread * l.RecoveryThreads(image),
 	}
 }
