@@ -80,7 +80,7 @@ var (
 	LogCleanerMaxCompactionLagMs = brokerKey[int64]("log.cleaner.max.compaction.lag.ms", "9223372036854775807", atLeast(1), Medium, ClusterWide,
 		"The maximum time before a record is compacted, in milliseconds. After this time, log.cleaner.min.cleanable.ratio does not matter.")
 	NumRecoveryThreadsPerDataDir = brokerKey[int]("num.recovery.threads.per.data.dir", "2", atLeast(1), High, ClusterWide,
-		"The number of threads per log directory that recover partitions at the start and flush them when the broker stops.")
+		"The number of threads per log directory that recover partitions at the start and flush them when the broker stops. Each works on several logs at once.")
 	ProducerIDExpirationMs = brokerKey[int]("producer.id.expiration.ms", "86400000", atLeast(1), Low, ClusterWide,
 		"The time after which the broker forgets the sequence numbers of an idle producer, in milliseconds.")
 	LogLocalRetentionMs = brokerKey[int64]("log.local.retention.ms", "-2", atLeast(-2), Medium, ClusterWide,
