@@ -63,13 +63,14 @@ func (d *Dirs) Open(open func(vfs.FS, string, logstore.DirOptions) (*logstore.Di
 		return err
 	}
 	files := segmentFiles(v)
+	closers := settings.DescriptorsOf(v).LogsAtOnce(len(v.LogDirs()), config.NumRecoveryThreadsPerDataDir.Of(v), closersPerThread)
 	for _, path := range v.LogDirs() {
 		behind := writebehind.New(d.opts.FS) // below the watch, because its calls may wait long for a busy disk
 		d.behind = append(d.behind, behind)
 		disk := &diskwatch.Disk{FS: behind}
 		dir, err := open(disk, path, logstore.DirOptions{
 			NodeID:                 settings.NodeID(v),
-			CloseThreads:           closersPerThread * config.NumRecoveryThreadsPerDataDir.Of(v),
+			CloseThreads:           closers,
 			ProducerIDExpirationMs: int64(config.ProducerIDExpirationMs.Of(v)),
 			ReservedBytes:          reservedBytes,
 			Files:                  files,

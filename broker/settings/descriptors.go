@@ -41,3 +41,10 @@ func divideDescriptors(limit int, v config.Values) (d Descriptors) {
 
 // Gate returns the places of the gate in a joined cluster. It has no controller listener, so the gate gets these descriptors.
 func (d Descriptors) Gate() int { return max(d.Quorum/2, 8) }
+
+// LogsAtOnce returns on how many logs of each directory a start or a stop works at once. Each thread takes `perThread` of them, as far as the
+// descriptors allow: without a free one the directory would go offline.
+func (d Descriptors) LogsAtOnce(dirs, threads, perThread int) int {
+	const filesPerLog = 4
+	return max(threads, min(threads*perThread, d.Logs/filesPerLog/max(dirs, 1)))
+}

@@ -29,3 +29,11 @@ func TestDivideDescriptors(t *testing.T) {
 		}
 	}
 }
+
+func TestLogsAtOnce(t *testing.T) {
+	for _, c := range []struct{ files, dirs, threads, want int }{{4096, 1, 2, 64}, {512, 1, 32, 128}, {512, 8, 2, 16}, {32, 8, 2, 2}} {
+		if got := (Descriptors{Logs: c.files}).LogsAtOnce(c.dirs, c.threads, 32); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}

@@ -68,8 +68,9 @@ const openersPerThread = 8
 
 // Opening returns the settings with which a start opens the logs.
 func (l *Live) Opening(image *metadata.Image) inventory.Opening {
+	v := l.At(image)
 	return inventory.Opening{
 		Config:  func(t *metadata.Topic) logstore.Config { return l.Topic(image, t).Log },
-		Threads: openersPerThread * l.RecoveryThreads(image),
+		Threads: DescriptorsOf(v).LogsAtOnce(len(v.LogDirs()), l.RecoveryThreads(image), openersPerThread),
 	}
 }
