@@ -114,26 +114,3 @@ func request(ctx context.Context, addr string, do func(context.Context, *kgo.Cli
 	}
 	return kerr.ErrorForCode(code)
 }
-
-// newTopicOn does the same as newTopic. It also works on the bare loop (bare.go). The bare loop has one topic at a
-// time and ignores its name.
-func newTopicOn(ctx context.Context, b *broker, partitions int32) (string, error) {
-	if b.name != bareLoop {
-		return newTopic(ctx, b.addr, partitions)
-	}
-	w, err := dial(ctx, b.addr)
-	if err != nil {
-		return "", err
-	}
-	defer w.Close()
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Version = 7
-	return "bench", w.ask(req, kmsg.NewPtrCreateTopicsResponse())
-}
-
-func deleteTopicOn(ctx context.Context, b *broker, topic string) error {
-	if b.name == bareLoop {
-		return nil // the next topic replaces this topic
-	}
-	return deleteTopic(ctx, b.addr, topic)
-}

@@ -10,8 +10,8 @@ import (
 const (
 	blumfeld    = "Blumfeld"
 	apacheKafka = "Apache Kafka"
-	// olderBlumfeld is another build of Blumfeld. Its figures are printed, and never written to a file.
-	olderBlumfeld = "older Blumfeld"
+	// otherBlumfeld is another build of Blumfeld, which takes Kafka's place.
+	otherBlumfeld = "the other build"
 )
 
 // broker is one of the programs that the bench compares.
@@ -19,7 +19,6 @@ type broker struct {
 	name      string
 	addr      string
 	loadAddr  string // for the load of produce and fetch rows, if it is not addr
-	saslAddr  string // of a listener with SASL and without TLS
 	dir       string // directory of its data
 	binary    string // path of the program; empty unless it is a Blumfeld
 	pid       int
@@ -27,13 +26,14 @@ type broker struct {
 	began     time.Time     // time of its latest start
 	ready     time.Duration // time from the start to the first response
 	nodes     []*broker     // the brokers of a cluster (clusters.go); nil for a single broker
+	faults    int           // that a cluster has had
 
 	site       *mirrorSite // nil before the first row about mirrors
 	companions []*broker   // processes that are discarded with it
 
 	start func(context.Context) error // sets `pid`, `began` and `ready`
 	stop  func(context.Context) error
-	kill  func(context.Context) error // ends the process with SIGKILL; nil for the bare loop
+	kill  func(context.Context) error // ends the process with SIGKILL
 	reset func(context.Context) error // deletes the data of a stopped broker, so that the next start is like a first start; nil for the bare loop
 }
 
@@ -66,14 +66,23 @@ func (b *broker) usage() (sum process.Usage, err error) {
 	return sum, nil
 }
 
-// deleteKeptTopic deletes the kept topic.
+// keep returns the topic that all runs of the current row use. The first call creates it, and calls `fill` unless it is nil.
+func (b *broker) keep(ctx context.Context, partitions int32, fill func(topic string) error) (_ string, err error) {
+	if b.keptTopic == "" {
+		if b.keptTopic, err = newTopic(ctx, b.addr, partitions); err == nil && fill != nil {
+			err = fill(b.keptTopic)
+		}
+	}
+	return b.keptTopic, err
+}
+
 func (b *broker) deleteKeptTopic(ctx context.Context) error {
 	if b.keptTopic == "" {
 		return nil
 	}
 	topic := b.keptTopic
 	b.keptTopic = ""
-	return deleteTopicOn(ctx, b, topic)
+	return deleteTopic(ctx, b.addr, topic)
 }
 
 // cost is the time that a piece of work took.
@@ -98,16 +107,15 @@ func (b *broker) costOf(do func() error) (c cost, err error) {
 	return c, err
 }
 
-// perSecond returns n divided by the elapsed seconds. perGiB returns the CPU seconds for each GiB. perMillion returns
-// the CPU seconds for each million of n, for example of requests.
+// perSecond returns n divided by the elapsed seconds. perGiB returns the CPU seconds for each GiB.
 func (c cost) perSecond(n float64) float64  { return n / c.period.Seconds() }
 func (c cost) perGiB(bytes float64) float64 { return c.cpu / (bytes / (1 << 30)) }
-func (c cost) perMillion(n float64) float64 { return c.cpu / (n / 1e6) }
 
-// ofBytes returns the figures of work that has moved some bytes.
-func (c cost) ofBytes(n int) []measured {
-	return []measured{{throughput, c.perSecond(float64(n) / (1 << 20))}, {cpuPerGiB, c.perGiB(float64(n))}}
+// speedOf and cpuOf return the figures of work that has moved some bytes.
+func (c cost) speedOf(bytes int) measured {
+	return measured{throughput, c.perSecond(float64(bytes) / (1 << 20))}
 }
+func (c cost) cpuOf(bytes int) measured { return measured{cpuPerGiB, c.perGiB(float64(bytes))} }
 
 // deletionDelay is a setting of both brokers. By default they delete the files of a deleted topic a minute later, while
 // the bench measures another row. With this setting the files are gone before the next row begins.

@@ -15,10 +15,9 @@ const clientPeriod = 3 * time.Second
 
 // clientRows returns the rows with franz-go, a whole client, without any option but the address and the topic.
 func clientRows() []row {
-	const set = "clients"
 	return []row{
-		{set: set, fills: true, name: "franz-go with its defaults produces, 12 partitions, 1 KiB records", run: produceWithDefaults},
-		{set: set, fills: true, name: "franz-go with its defaults consumes, 12 partitions, 1 KiB records", run: consumeWithDefaults},
+		{name: "franz-go produces", headline: true, floor: true, fills: true, run: produceWithDefaults},
+		{name: "franz-go consumes", headline: true, floor: true, fills: true, run: consumeWithDefaults},
 	}
 }
 
@@ -40,12 +39,8 @@ func produceRecords(ctx context.Context, cl *kgo.Client, n int, period time.Dura
 	return sent, err
 }
 
-func produceWithDefaults(ctx context.Context, l load, b *broker) ([]measured, error) {
-	return produceToPartitions(ctx, l, b, clusterPartitions)
-}
-
-func produceToPartitions(ctx context.Context, l load, b *broker, partitions int32) (list []measured, err error) {
-	topic, err := newTopic(ctx, b.addr, partitions)
+func produceWithDefaults(ctx context.Context, l load, b *broker) (list []measured, err error) {
+	topic, err := newTopic(ctx, b.addr, clusterPartitions)
 	if err != nil {
 		return nil, err
 	}
@@ -66,27 +61,24 @@ func produceToPartitions(ctx context.Context, l load, b *broker, partitions int3
 	if err != nil {
 		return nil, err
 	}
-	return c.ofBytes(sent * recordBytes), nil
+	memory, err := memoryOf(b)
+	return []measured{c.speedOf(sent * recordBytes), c.cpuOf(sent * recordBytes), memory}, err
 }
 
 func consumeWithDefaults(ctx context.Context, l load, b *broker) ([]measured, error) {
 	records := l.bytes / recordBytes
-	if b.keptTopic == "" {
-		topic, err := newTopic(ctx, b.addr, clusterPartitions)
-		if err != nil {
-			return nil, err
-		}
-		b.keptTopic = topic
+	topic, err := b.keep(ctx, clusterPartitions, func(topic string) error {
 		cl, err := kgo.NewClient(kgo.SeedBrokers(b.addr), kgo.DefaultProduceTopic(topic))
-		if err != nil {
-			return nil, err
+		if err == nil {
+			defer cl.Close()
+			_, err = produceRecords(ctx, cl, records, time.Hour)
 		}
-		defer cl.Close()
-		if _, err := produceRecords(ctx, cl, records, time.Hour); err != nil {
-			return nil, err
-		}
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(b.addr), kgo.ConsumeTopics(b.keptTopic))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(b.addr), kgo.ConsumeTopics(topic))
 	if err != nil {
 		return nil, err
 	}
@@ -104,5 +96,5 @@ func consumeWithDefaults(ctx context.Context, l load, b *broker) ([]measured, er
 	if err != nil {
 		return nil, err
 	}
-	return c.ofBytes(records * recordBytes), nil
+	return []measured{c.speedOf(records * recordBytes), c.cpuOf(records * recordBytes)}, nil
 }

@@ -3,84 +3,70 @@ package main
 import (
 	"context"
 	"errors"
-	"slices"
+	"time"
 
 	"blumfeld/integration/process"
 )
 
-// pause stops a broker's process with SIGSTOP. Its connections stay open.
-func pause(b *broker) error { return process.Signal(b.pid, process.SIGSTOP) }
-
-// resume continues a paused broker.
-func resume(b *broker) error { return process.Signal(b.pid, process.SIGCONT) }
-
-// longestPause names the longest time during a fault in which a partition acknowledged no record of a client.
-func longestPause(client string) string { return "longest pause of " + client + " in ms" }
-
-// ofFaults returns the median and the highest of the times of several faults.
-func ofFaults(name string, took []float64) []measured {
-	return []measured{{medianOfFaults(name), median(took)}, {figure{name + ", worst of the three faults", lowerIsBetter}, slices.Max(took)}}
+// nextVictim returns the index of another node for each run, so that the controller fails too.
+func (b *broker) nextVictim() int {
+	b.faults++
+	return b.faults % len(b.nodes)
 }
 
-// killEach kills a broker, and waits until all partitions have acknowledged records again. Then it restarts the broker.
-func killEach(ctx context.Context, b *broker, victim int, progress func() error) error {
-	n := b.nodes[victim]
+// kill restarts a node only when all partitions have acknowledged records again.
+func kill(ctx context.Context, n *broker, progress func() error) error {
 	if err := n.kill(ctx); err != nil {
 		return err
 	}
 	return errors.Join(progress(), n.start(ctx))
 }
 
-// restartEach restarts a broker cleanly.
-func restartEach(ctx context.Context, b *broker, victim int, progress func() error) error {
-	if err := b.nodes[victim].restart(ctx); err != nil {
+func restart(ctx context.Context, n *broker, progress func() error) error {
+	if err := n.restart(ctx); err != nil {
 		return err
 	}
 	return progress()
 }
 
-// medianOfFaults returns the first figure of ofFaults.
-func medianOfFaults(name string) figure {
-	return figure{name + ", median of the three faults", lowerIsBetter}
+// underWrites measures the longest time in which a partition acknowledges no record, while one node has a fault.
+func underWrites(fault func(ctx context.Context, n *broker, progress func() error) error) rowWork {
+	return func(ctx context.Context, l load, b *broker) (list []measured, err error) {
+		topic, err := b.keep(ctx, writerPartitions, nil)
+		if err == nil {
+			err = restored(ctx, b, topic)
+		}
+		if err != nil {
+			return nil, err
+		}
+		w, err := startWriter(ctx, l, b, topic)
+		if err != nil {
+			return nil, err
+		}
+		defer w.stop()
+		if err := w.progress(ctx, 200); err != nil { // the start of the client's JVM must be over
+			return nil, err
+		}
+		w.takeLongest()
+		err = fault(ctx, b.nodes[b.nextVictim()], func() error { return w.progress(ctx, 30) })
+		return []measured{{figure{"the Java producer's pause", "ms", lowerIsBetter}, ms(w.takeLongest())}}, errors.Join(err, restored(ctx, b, topic))
+	}
 }
 
-// underWrites returns a function for row.run. That function writes to all partitions of a topic. While it writes, it
-// causes a fault of each broker, one after the other. Its figures are the longest times in which a partition acknowledged
-// no record.
-func underWrites(fault func(ctx context.Context, b *broker, victim int, progress func() error) error) func(context.Context, load, *broker) ([]measured, error) {
-	return func(ctx context.Context, l load, b *broker) (list []measured, err error) {
-		topic, err := newTopic(ctx, b.addr, writerPartitions)
-		if err != nil {
-			return nil, err
-		}
-		defer func() { err = errors.Join(err, deleteTopic(ctx, b.addr, topic)) }()
-		all, err := startWriters(ctx, l, b, topic)
-		defer all.stop()
-		if err != nil {
-			return nil, err
-		}
-		progress := func() error { return all.progress(ctx, 30) }
-		if err := all.progress(ctx, 200); err != nil { // the start of the client's JVM must be over
-			return nil, err
-		}
-		took := make([][]float64, len(all))
-		for victim := range b.nodes {
-			if err := errors.Join(restored(ctx, b, topic), progress()); err != nil {
-				return nil, err
-			}
-			for _, w := range all {
-				w.takeLongest()
-			}
-			if err := fault(ctx, b, victim, progress); err != nil {
-				return nil, err
-			}
-			for i, w := range all {
-				took[i] = append(took[i], ms(w.takeLongest()))
-			}
-		}
-		for i, w := range all {
-			list = append(list, ofFaults(longestPause(w.name), took[i])...)
-		}
-		return list, nil
+// hang stops a node with SIGSTOP, so its connections stay open. It measures the time until Metadata shows other leaders for all its partitions.
+func hang(ctx context.Context, _ load, b *broker) ([]measured, error) {
+	topic, err := b.keep(ctx, clusterPartitions, nil)
+	if err == nil {
+		err = restored(ctx, b, topic)
 	}
+	if err != nil {
+		return nil, err
+	}
+	victim, began := b.nextVictim(), time.Now()
+	if err := process.Signal(b.nodes[victim].pid, process.SIGSTOP); err != nil {
+		return nil, err
+	}
+	err = othersLead(ctx, b, topic, victim)
+	list := []measured{{figure{"time to new leaders", "ms", lowerIsBetter}, ms(time.Since(began))}}
+	return list, errors.Join(err, process.Signal(b.nodes[victim].pid, process.SIGCONT), restored(ctx, b, topic))
 }

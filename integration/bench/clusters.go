@@ -30,7 +30,7 @@ func blumfeldCluster(binary, work string, args ...string) (*broker, error) {
 	return clusterOf(nodes), nil
 }
 
-func kafkaCluster(ctx context.Context, work, launcher string) ([]*broker, error) {
+func kafkaCluster(ctx context.Context, work, launcher string) (*broker, error) {
 	var ports []string
 	nodes := make([]kafkaNode, clusterSize)
 	for i := range nodes {
@@ -50,7 +50,7 @@ func kafkaCluster(ctx context.Context, work, launcher string) ([]*broker, error)
 		brokers = append(brokers, n.broker())
 	}
 	c := clusterOf(brokers)
-	return []*broker{c}, c.reset(ctx)
+	return c, c.reset(ctx)
 }
 
 // clusterOf returns a broker that stands for a whole cluster. It has the address of the first node.

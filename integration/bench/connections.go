@@ -1,9 +1,10 @@
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -13,18 +14,15 @@ import (
 
 const (
 	manyConnections = 1000
-	// idleEvery is the pause between two requests on one of many connections.
-	idleEvery = 4 * time.Second
-	// pollMessages is the number of messages for the waiting consumers. The producer sends one message every pollEvery.
-	pollMessages = 20
+	// pollMessages is the number of messages for the waiting consumers. One is due every pollEvery.
+	pollMessages = 10
 	pollEvery    = 100 * time.Millisecond
 )
 
 func connectionRows() []row {
-	many := show(manyConnections)
 	return []row{
-		{set: "connections", name: fmt.Sprintf("%s connections, each with a request every %v", many, idleEvery), run: mostlyIdle},
-		{set: "connections", name: fmt.Sprintf("%s consumers wait at the end of one partition, a message every %v", many, pollEvery), run: longPolls},
+		{name: "2,000 requests/s on 1,000 connections", run: mostlyIdle},
+		{name: "a record reaches all of 1,000 waiting consumers", run: longPolls},
 	}
 }
 
@@ -46,39 +44,42 @@ func dialMany(ctx context.Context, addr string, n int) (list []*wire, closeAll f
 	return list, closeAll, nil
 }
 
-// mostlyIdle measures the CPU time that nearly idle connections cost.
 func mostlyIdle(ctx context.Context, _ load, b *broker) ([]measured, error) {
-	all, closeAll, err := dialMany(ctx, b.addr, manyConnections)
+	all, closeAll, err := askMany(ctx, b.addr)
 	if err != nil {
 		return nil, err
 	}
 	defer closeAll()
+	request := all[0].encode(brokersRequest())
+	requests := make([][]byte, len(all))
+	for i := range requests {
+		requests[i] = bytes.Clone(request)
+	}
+	return schedule{2000, len(all), 2 * latencyPeriod}.measure(ctx, func(i int, _ time.Time) error {
+		_, err := all[i].send(requests[i])
+		return err
+	}, p999)
+}
+
+// brokersRequest asks for no topic.
+func brokersRequest() *kmsg.MetadataRequest {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Version, req.Topics = 9, []kmsg.MetadataRequestTopic{}
-	round := func(over time.Duration) (took []time.Duration, err error) {
-		began := time.Now()
-		for i, w := range all {
-			time.Sleep(time.Until(began.Add(over * time.Duration(i) / manyConnections)))
-			start := time.Now()
-			if err := w.ask(req, kmsg.NewPtrMetadataResponse()); err != nil {
-				return nil, err
-			}
-			took = append(took, time.Since(start))
+	return req
+}
+
+// askMany returns many connections, each after its first request.
+func askMany(ctx context.Context, addr string) (all []*wire, closeAll func(), err error) {
+	if all, closeAll, err = dialMany(ctx, addr, manyConnections); err != nil {
+		return nil, nil, err
+	}
+	for _, w := range all {
+		if err := w.ask(brokersRequest(), kmsg.NewPtrMetadataResponse()); err != nil {
+			closeAll()
+			return nil, nil, err
 		}
-		return took, nil
 	}
-	if _, err := round(0); err != nil {
-		return nil, err
-	}
-	var took []time.Duration
-	c, err := b.costOf(func() error {
-		took, err = round(idleEvery)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return append([]measured{{idleCores, c.cpu / idleEvery.Seconds()}}, latencies(took)...), nil
+	return all, closeAll, nil
 }
 
 // longPolls wakes many consumers with each message. The latency of a message is the time until the last
@@ -89,7 +90,7 @@ func longPolls(ctx context.Context, _ load, b *broker) (list []measured, err err
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, deleteTopic(ctx, b.addr, topic)) }()
-	all, closeAll, err := dialMany(ctx, b.addr, manyConnections)
+	all, closeAll, err := askMany(ctx, b.addr)
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +100,7 @@ func longPolls(ctx context.Context, _ load, b *broker) (list []measured, err err
 		return nil, err
 	}
 	defer producer.Close()
-	m, req, err := newMessage(producer, topic)
+	m, err := newMessage(producer, topic)
 	if err != nil {
 		return nil, err
 	}
@@ -108,37 +109,26 @@ func longPolls(ctx context.Context, _ load, b *broker) (list []measured, err err
 	for i := range got {
 		got[i].Add(len(all))
 	}
-	var took []time.Duration
-	c, err := b.costOf(func() error {
-		var polling sync.WaitGroup
-		defer polling.Wait()
-		for i, w := range all {
-			polling.Go(func() { errs[i] = poll(w, topic, got) })
-		}
-		for i := range got {
-			time.Sleep(pollEvery)
-			start := time.Now()
-			response, err := producer.send(m.at(0))
+	var polling sync.WaitGroup
+	for i, w := range all {
+		polling.Go(func() { errs[i] = poll(w, topic, got) })
+	}
+	if err = sleep(ctx, pollEvery); err == nil { // until all of them wait
+		next := 0
+		list, err = schedule{int(time.Second / pollEvery), 1, pollMessages * pollEvery}.measure(ctx, func(int, time.Time) error {
+			err := m.send(0)
 			if err == nil {
-				err = checkProduced(producer, req, response)
+				got[next].Wait()
+				next++
 			}
-			if err != nil {
-				closeAll() // wakes all consumers
-				return err
-			}
-			got[i].Wait()
-			took = append(took, time.Since(start))
-		}
-		return nil
-	})
-	if err := errors.Join(append(errs, err)...); err != nil {
-		return nil, err
+			return err
+		}, p50)
 	}
-	for _, m := range latencies(took)[:1] {
-		m.name += " until all consumers have it"
-		list = append(list, m)
+	if err != nil {
+		closeAll() // wakes all consumers
 	}
-	return append(list, measured{figure{costPrefix + " s/million responses", lowerIsBetter}, c.perMillion(manyConnections * pollMessages)}), nil
+	polling.Wait()
+	return list, cmp.Or(append([]error{err}, errs...)...)
 }
 
 // poll fetches at the end of a topic until it has all messages. For each message it calls Done on the message's WaitGroup
@@ -172,7 +162,7 @@ func poll(w *wire, topic string, got []sync.WaitGroup) error {
 
 // connectionMemoryRow needs a new broker: an old one has free memory, and a JVM has its whole heap from the start.
 func connectionMemoryRow() row {
-	return row{set: "sizing", own: true, noWarmUp: true, name: "a new broker gets " + show(manyConnections) + " connections with one request each", run: onNewBroker(connectionMemory)}
+	return row{setup: onProgram, noWarmUp: true, name: "each of 1,000 connections", run: onNewBroker(connectionMemory)}
 }
 
 func connectionMemory(ctx context.Context, _ load, b *broker) ([]measured, error) {
@@ -180,18 +170,11 @@ func connectionMemory(ctx context.Context, _ load, b *broker) ([]measured, error
 	if err != nil {
 		return nil, err
 	}
-	all, closeAll, err := dialMany(ctx, b.addr, manyConnections)
+	_, closeAll, err := askMany(ctx, b.addr)
 	if err != nil {
 		return nil, err
 	}
 	defer closeAll()
-	req := kmsg.NewPtrMetadataRequest()
-	req.Version = 9
-	for _, w := range all {
-		if err := w.ask(req, kmsg.NewPtrMetadataResponse()); err != nil {
-			return nil, err
-		}
-	}
 	after, err := b.usage()
-	return []measured{{figure{"RssAnon KiB/connection", lowerIsBetter}, float64(after.RSSAnon-before.RSSAnon) / 1024 / manyConnections}}, err
+	return []measured{{figure{"memory", "KiB", lowerIsBetter}, float64(after.RSSAnon-before.RSSAnon) / 1024 / manyConnections}}, err
 }

@@ -1,13 +1,11 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,13 +15,13 @@ import (
 // The rows in this file are about the consumer protocol (KIP-848). The members of a group only send heartbeats, and the broker assigns the
 // partitions.
 
-func consumerRows() []row {
-	const members, partitions, period = 50, 500, 2 * time.Second
-	return []row{
-		{set: "consumer-groups", name: fmt.Sprintf("one more consumer joins a group of %d, %d partitions, consumer protocol", members, partitions),
-			run: joinConsumers(members, partitions), noWarmUp: true, kafkaOnce: true, limit: 5 * time.Minute}, // a warm-up has no effect on the pauses between heartbeats
-		{set: "consumer-groups", name: fmt.Sprintf("heartbeats of a group of %d consumers, consumer protocol", members), run: heartbeats(members, period)},
-	}
+// consumerJoinRow has no warm-up, because the pauses between heartbeats decide.
+func consumerJoinRow() row {
+	return row{name: "a member joins a consumer group of 50, with 500 partitions", run: joinConsumers(50, 500), noWarmUp: true, slow: true}
+}
+
+func heartbeatRow() row {
+	return row{name: "5,000 heartbeats/s of 50 consumers", run: heartbeats(schedule{5000, 50, latencyPeriod})}
 }
 
 // consumer is a member of a consumer group. When the broker assigns partitions to the member or takes them away, the member immediately confirms
@@ -166,13 +164,12 @@ func (g consumerGroup) run(ctx context.Context, partitions int) error {
 
 // joinConsumers measures the time from the first heartbeat of a new member until the group is complete again: each partition has a
 // member, and the partitions are divided evenly. The members send their heartbeats as often as the broker asks for them.
-func joinConsumers(members, partitions int) func(context.Context, load, *broker) ([]measured, error) {
+func joinConsumers(members, partitions int) rowWork {
 	return func(ctx context.Context, _ load, b *broker) (list []measured, err error) {
-		topic, err := newTopic(ctx, b.addr, int32(partitions))
+		topic, err := b.keep(ctx, int32(partitions), nil)
 		if err != nil {
 			return nil, err
 		}
-		defer func() { err = errors.Join(err, deleteTopic(ctx, b.addr, topic)) }()
 		all, err := connectConsumers(ctx, b.addr, topic, members+1)
 		if err != nil {
 			return nil, err
@@ -191,68 +188,26 @@ func joinConsumers(members, partitions int) func(context.Context, load, *broker)
 			return nil, err
 		}
 		took := time.Since(began)
-		return []measured{{figure{"ms until all partitions have a consumer again", lowerIsBetter}, ms(took)}}, all.leave()
+		return []measured{{duration, ms(took)}}, all.leave()
 	}
 }
 
-// heartbeats measures the heartbeats of a stable group. Each member sends the next heartbeat as soon as it has the response to the previous one.
-func heartbeats(members int, period time.Duration) func(context.Context, load, *broker) ([]measured, error) {
-	return func(ctx context.Context, _ load, b *broker) (list []measured, err error) {
-		topic, err := newTopic(ctx, b.addr, int32(members))
+// heartbeats measures the heartbeats of a stable group, which has a member for each worker.
+func heartbeats(s schedule) rowWork {
+	return func(ctx context.Context, _ load, b *broker) ([]measured, error) {
+		topic, err := b.keep(ctx, int32(s.workers), nil)
 		if err != nil {
 			return nil, err
 		}
-		defer func() { err = errors.Join(err, deleteTopic(ctx, b.addr, topic)) }()
-		g, err := connectConsumers(ctx, b.addr, topic, members)
+		g, err := connectConsumers(ctx, b.addr, topic, s.workers)
 		if err != nil {
 			return nil, err
 		}
 		defer g.Close()
-		if err := g.form(ctx, members); err != nil {
+		if err := g.form(ctx, s.workers); err != nil {
 			return nil, err
 		}
-		took, errs := make([][]time.Duration, members), make([]error, members)
-		c, err := b.costOf(func() error {
-			var running sync.WaitGroup
-			for i, c := range g {
-				running.Go(func() { took[i], errs[i] = c.repeat(period) })
-			}
-			running.Wait()
-			return errors.Join(errs...)
-		})
-		if err != nil {
-			return nil, err
-		}
-		all := slices.Concat(took...)
-		n := float64(len(all))
-		return append([]measured{{figure{"heartbeats/s", higherIsBetter}, c.perSecond(n)}, {cpuPerReq, c.perMillion(n)}}, latencies(all)...), g.leave()
+		list, err := s.measure(ctx, func(i int, _ time.Time) error { return g[i].heartbeat() }, p99)
+		return list, errors.Join(err, g.leave())
 	}
-}
-
-// repeat sends heartbeats of a member that does not change. It encodes the request once, and decodes only the first response. All later
-// responses must have the same bytes.
-func (c *consumer) repeat(period time.Duration) (took []time.Duration, err error) {
-	request := c.encode(&c.next)
-	var first []byte
-	for began := time.Now(); time.Since(began) < period; {
-		start := time.Now()
-		response, err := c.send(request)
-		if err != nil {
-			return nil, err
-		}
-		took = append(took, time.Since(start))
-		if first == nil {
-			resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
-			if err := c.decode(&c.next, resp, response); err != nil {
-				return nil, err
-			}
-			if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-				return nil, fmt.Errorf("heartbeat: %w", err)
-			}
-			first = bytes.Clone(response)
-		} else if !bytes.Equal(response, first) {
-			return nil, fmt.Errorf("heartbeat: got the response %x, want the same bytes as in the first response, %x", response, first)
-		}
-	}
-	return took, nil
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -16,25 +15,18 @@ import (
 
 const (
 	commitPartitions = 12 // partitions in each commit
-	commitPeriod     = 2 * time.Second
 	// heartbeatInterval is the time between two heartbeats of a member. The response to a heartbeat tells the member about a
 	// rebalance. The Java consumer sends a heartbeat only every 3 s. A wait of 3 s would hide all other costs of a
 	// rebalance.
 	heartbeatInterval = 20 * time.Millisecond
 )
 
-var commitRate = figure{"commits/s", higherIsBetter}
+func commitRow() row {
+	return row{name: "50 groups commit offsets of 12 partitions", run: commits(50)}
+}
 
-func groupRows() (list []row) {
-	for _, n := range []int{1, 50, 500} {
-		list = append(list, row{set: "groups", name: fmt.Sprintf("offset commits, each for %d partitions, %s with one commit at a time", commitPartitions, count(n, "group")),
-			run: commits(n)})
-	}
-	for _, n := range []int{3, 50} {
-		list = append(list, row{set: "groups", name: fmt.Sprintf("a member joins a group of %d, a heartbeat every %v", n, heartbeatInterval),
-			run: rebalance(n)})
-	}
-	return list
+func classicJoinRow() row {
+	return row{name: "a member joins a classic group of 50", run: rebalance(50)}
 }
 
 // member is a member of a consumer group, with a connection of its own.
@@ -112,7 +104,7 @@ func groupName(i int) string {
 
 // commits measures offset commits. Each group has one member, which sends the next commit after the response to the
 // previous commit.
-func commits(groups int) func(context.Context, load, *broker) ([]measured, error) {
+func commits(groups int) rowWork {
 	return func(ctx context.Context, _ load, b *broker) (list []measured, err error) {
 		topic, err := newTopic(ctx, b.addr, commitPartitions)
 		if err != nil {
@@ -144,33 +136,15 @@ func commits(groups int) func(context.Context, load, *broker) ([]measured, error
 		if err := errors.Join(errs...); err != nil {
 			return nil, err
 		}
-		took := make([][]time.Duration, groups)
-		c, err := b.costOf(func() error {
-			began := time.Now()
-			var committing sync.WaitGroup
-			for i, c := range committers {
-				committing.Go(func() {
-					for offset := int64(1); time.Since(began) < commitPeriod && errs[i] == nil; offset++ {
-						start := time.Now()
-						errs[i] = c.commit(offset)
-						took[i] = append(took[i], time.Since(start))
-					}
-				})
-			}
-			committing.Wait()
-			return errors.Join(errs...)
+		offsets := make([]int64, groups)
+		rate, err := atTopSpeed(groups, topSpeedPeriod, func(i int) error {
+			offsets[i]++
+			return committers[i].commit(offsets[i])
 		})
-		if err != nil {
-			return nil, err
-		}
 		for _, m := range members {
-			if err := m.leave(); err != nil {
-				return nil, err
-			}
+			err = errors.Join(err, m.leave())
 		}
-		all := slices.Concat(took...)
-		n := float64(len(all))
-		return append([]measured{{commitRate, c.perSecond(n)}, {cpuPerReq, c.perMillion(n)}}, latencies(all)...), nil
+		return []measured{{speed("commits/s"), rate}}, err
 	}
 }
 
@@ -233,7 +207,7 @@ func (c *committer) commit(offset int64) error {
 }
 
 // rebalance measures the time from the JoinGroup request of a new member until all members have their new assignment.
-func rebalance(members int) func(context.Context, load, *broker) ([]measured, error) {
+func rebalance(members int) rowWork {
 	return func(ctx context.Context, _ load, b *broker) ([]measured, error) {
 		group := groupName(0)
 		var running sync.WaitGroup
@@ -305,7 +279,7 @@ func rebalance(members int) func(context.Context, load, *broker) ([]measured, er
 				return nil, err
 			}
 		}
-		return []measured{{figure{"ms until all members have an assignment", lowerIsBetter}, ms(took)}}, nil
+		return []measured{{duration, ms(took)}}, nil
 	}
 }
 

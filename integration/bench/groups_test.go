@@ -8,7 +8,7 @@ import (
 	"blumfeld/integration/process"
 )
 
-// TestRowsOfNewerGroups runs the rows for consumer groups and share groups with few members. These rows do not use a client library. They send the
+// TestRowsOfNewerGroups runs the rows for consumer groups, share groups and commits with few members. These rows do not use a client library. They send the
 // heartbeats and acknowledgements themselves, and this test checks their code.
 func TestRowsOfNewerGroups(t *testing.T) {
 	binary, err := process.Build(t.Context(), t.TempDir())
@@ -24,16 +24,18 @@ func TestRowsOfNewerGroups(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(stop)
-	for name, run := range map[string]func(context.Context, load, *broker) ([]measured, error){
+	for name, run := range map[string]rowWork{
 		"join":        joinConsumers(3, 7),
-		"heartbeats":  heartbeats(3, 50*time.Millisecond),
+		"heartbeats":  heartbeats(schedule{200, 3, 50 * time.Millisecond}),
+		"commit":      commitToRead(older, schedule{200, 1, 50 * time.Millisecond}),
 		"acknowledge": acknowledgements(2, 50*time.Millisecond),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			if got, err := run(ctx, load{bytes: 64 << 20}, b); err != nil || got[0].value <= 0 {
+			own := *b // with its own kept topic
+			if got, err := run(ctx, load{bytes: 16 << 20}, &own); err != nil || got[0].value <= 0 {
 				t.Errorf("got %v, want figures; error: %v", got, err)
 			}
 		})

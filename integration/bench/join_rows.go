@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,10 +14,9 @@ import (
 )
 
 func joinRows() []row {
-	const set = "join"
 	return []row{
-		{set: set, own: true, noWarmUp: true, name: "from a newcomer's start until it serves", run: timeJoins},
-		{set: set, own: true, noWarmUp: true, once: true, limit: 20 * time.Minute, name: "producers while a fourth broker gets its share", run: produceWhileBalancing},
+		{setup: onProgram, noWarmUp: true, name: "a new broker joins", run: timeJoins},
+		{setup: onProgram, noWarmUp: true, once: true, name: "producers while a fourth broker gets 1 GiB", run: produceWhileBalancing},
 	}
 }
 
@@ -68,14 +66,8 @@ func timeJoins(ctx context.Context, _ load, b *broker) (list []measured, err err
 	if _, err := c.add(ctx); err != nil {
 		return nil, err
 	}
-	for _, nth := range []string{"second", "third", "fourth"} {
-		took, err := c.add(ctx)
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, measured{figure{nth + " broker, ms", lowerIsBetter}, ms(took)})
-	}
-	return list, nil
+	took, err := c.add(ctx)
+	return []measured{{duration, ms(took)}}, err
 }
 
 const (
@@ -84,10 +76,12 @@ const (
 
 	steadyRate, steadyPartitions = 1000, 12
 	// steadyPeriod is how long the producers are measured before the join.
-	steadyPeriod = 20 * time.Second
+	steadyPeriod = 10 * time.Second
+	// balanced is the number of bytes that move to the new broker.
+	balanced = 1 << 30
 )
 
-func produceWhileBalancing(ctx context.Context, l load, b *broker) (list []measured, err error) {
+func produceWhileBalancing(ctx context.Context, _ load, b *broker) (list []measured, err error) {
 	c := &joinedCluster{binary: b.binary, dir: b.dir}
 	defer func() { err = errors.Join(err, c.end()) }()
 	for range clusterSize {
@@ -96,7 +90,7 @@ func produceWhileBalancing(ctx context.Context, l load, b *broker) (list []measu
 		}
 	}
 	addr := c.nodes[0].addr
-	old, partitionBytes, err := fillOld(ctx, addr, l.balanced/(fourthShare-1)) // the other topic can cost it one replica
+	old, partitionBytes, err := fillOld(ctx, addr, balanced/(fourthShare-1)) // the other topic can cost it one replica
 	if err != nil {
 		return nil, err
 	}
@@ -125,11 +119,9 @@ func produceWhileBalancing(ctx context.Context, l load, b *broker) (list []measu
 	}
 	before, during := p.p99(began, began.Add(steadyPeriod)), p.p99(from, until)
 	return []measured{
-		{figure{"p99 while balancing, % of that before", lowerIsBetter}, 100 * during / before},
-		{figure{"p99 before, ms", lowerIsBetter}, before},
-		{figure{"p99 while balancing, ms", lowerIsBetter}, during},
-		{figure{"moved GiB", higherIsBetter}, float64(replicas*partitionBytes) / (1 << 30)},
-		{figure{"balancing, s", lowerIsBetter}, until.Sub(from).Seconds()},
+		{figure{"p99 before", "ms", lowerIsBetter}, before},
+		{figure{"p99 meanwhile", "ms", lowerIsBetter}, during},
+		{figure{"speed of the move", "MB/s", higherIsBetter}, float64(replicas*partitionBytes) / (1 << 20) / until.Sub(from).Seconds()},
 	}, nil
 }
 
@@ -176,71 +168,4 @@ func watchMoves(ctx context.Context, addr, topic string) (from, until time.Time,
 			return from, until, 0, err
 		}
 	}
-}
-
-// steady writes records at a steady rate with acks=all. It is a whole client, because the leaders change.
-type steady struct {
-	began time.Time
-	stop  func() error // waits for the last responses
-
-	mu   sync.Mutex
-	done [][]timing // in blocks, because the growth of one slice would delay the client
-	err  error
-}
-
-// timing says when a record was due, since steady.began, and how long it took from then.
-type timing struct{ due, took time.Duration }
-
-func startSteady(ctx context.Context, addr, topic string, rate int, linger time.Duration) (*steady, error) {
-	cl, err := kgo.NewClient(append(process.ClientOptions(addr), kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(linger),
-		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
-	if err != nil {
-		return nil, err
-	}
-	s, value := &steady{began: time.Now()}, noise.values(1, recordBytes)[0]
-	running, end := context.WithCancel(ctx)
-	var sending sync.WaitGroup
-	sending.Go(func() {
-		for next := time.Now(); running.Err() == nil; next = next.Add(time.Second / time.Duration(rate)) {
-			time.Sleep(time.Until(next))
-			due := next
-			cl.Produce(ctx, &kgo.Record{Value: value}, func(_ *kgo.Record, err error) {
-				s.mu.Lock()
-				defer s.mu.Unlock()
-				if n := len(s.done); n == 0 || len(s.done[n-1]) == rate {
-					s.done = append(s.done, make([]timing, 0, rate))
-				}
-				last := &s.done[len(s.done)-1]
-				if *last = append(*last, timing{due.Sub(s.began), time.Since(due)}); err != nil {
-					s.err = err
-				}
-			})
-		}
-	})
-	s.stop = sync.OnceValue(func() error {
-		defer cl.Close()
-		end()
-		sending.Wait()
-		err := cl.Flush(ctx)
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return errors.Join(err, s.err)
-	})
-	return s, nil
-}
-
-// between returns the sorted times of the records that were due in a period. Call it after stop.
-func (s *steady) between(from, until time.Time) (took []time.Duration) {
-	for _, t := range slices.Concat(s.done...) {
-		if due := s.began.Add(t.due); due.After(from) && due.Before(until) {
-			took = append(took, t.took)
-		}
-	}
-	slices.Sort(took)
-	return took
-}
-
-func (s *steady) p99(from, until time.Time) float64 {
-	took := s.between(from, until)
-	return ms(took[len(took)*99/100])
 }

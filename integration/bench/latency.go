@@ -6,45 +6,41 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"runtime"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"golang.org/x/sync/errgroup"
 )
 
-// latencyPeriod is how long a row sends messages.
-const latencyPeriod = 3 * time.Second
-
-// fullLoad is the share of the machine's CPUs from which a broker counts as overloaded at a fixed rate. The clients need the rest.
-const fullLoad = 0.7
-
 func latencyRows() []row {
-	return []row{{set: "latency", name: "end to end, 1,000 messages/s of 100 B, one per request, acks=all", run: endToEnd(1000, 1)}}
+	return []row{{name: "from producer to consumer, 1,000 records/s", run: endToEnd(1000, 2)}}
 }
 
 // message is an encoded Produce request with one record. The record's value begins with the time when the message is
 // due.
 type message struct {
+	*wire
+	req          *kmsg.ProduceRequest
 	request      []byte
 	batch, value int // position of the batch in the request, and of the value in the batch
 	size         int // bytes of the batch
 }
 
-func newMessage(w *wire, topic string) (*message, *kmsg.ProduceRequest, error) {
+func newMessage(w *wire, topic string) (*message, error) {
 	value := binary.BigEndian.AppendUint64(nil, mark)
 	value = append(value, noise.values(1, 92)[0]...)
 	batch := encodeBatch([][]byte{value}, false)
 	req := produceRequest(topic, -1, batch, 0)
-	m := &message{request: w.encode(req), size: len(batch)}
+	m := &message{wire: w, req: req, request: w.encode(req), size: len(batch)}
 	m.batch = bytes.Index(m.request, batch)
 	at, err := findMark(batch, 1)
 	if err != nil || m.batch < 0 {
-		return nil, nil, errors.Join(err, errors.New("the batch is not in its request"))
+		return nil, errors.Join(err, errors.New("the batch is not in its request"))
 	}
 	m.value = at[0]
-	return m, req, nil
+	return m, nil
 }
 
 // at writes a time into the message and returns the request.
@@ -55,80 +51,59 @@ func (m *message) at(d time.Duration) []byte {
 	return m.request
 }
 
-// endToEnd sends messages at a steady rate and reads them at the end of the topic. The latency of a message begins when the
-// message is due, even if it is sent later. So a pause of the broker also increases the latency of the messages that wait.
+// send returns when the message is acknowledged.
+func (m *message) send(due time.Duration) error {
+	response, err := m.wire.send(m.at(due))
+	if err == nil {
+		err = checkProduced(m.wire, m.req, response)
+	}
+	return err
+}
+
+// endToEnd sends messages at a steady rate and reads them at the end of the topic.
 //
-// Several producers share the rate. Each has its own connection. Apache Kafka handles the requests of a connection one after
-// the other, and with several replicas each request takes more than a millisecond. So a single producer could not send 1,000
-// requests per second.
-func endToEnd(rate, producers int) func(context.Context, load, *broker) ([]measured, error) {
+// Several producers share the rate, each with its own connection. With several replicas, Apache Kafka needs more than a millisecond for a request.
+func endToEnd(rate, producers int) rowWork {
 	return func(ctx context.Context, _ load, b *broker) (list []measured, err error) {
 		topic, err := newTopic(ctx, b.addr, 1)
 		if err != nil {
 			return nil, err
 		}
 		defer func() { err = errors.Join(err, deleteTopic(ctx, b.addr, topic)) }()
-		routes, err := leadersOf(ctx, b.addr, topic)
+		leader, err := firstLeader(ctx, b.addr, topic)
 		if err != nil {
 			return nil, err
 		}
-		leader := routes[0].addr
-		n := rate * int(latencyPeriod/time.Second)
+		running, alive := errgroup.WithContext(ctx)
+		all, closeAll, err := dialMany(alive, leader, producers)
+		if err != nil {
+			return nil, err
+		}
+		defer closeAll()
+		messages := make([]*message, producers)
+		for i, w := range all {
+			if messages[i], err = newMessage(w, topic); err != nil {
+				return nil, err
+			}
+		}
+		// The first message only opens the logs and starts the followers' fetches.
+		s, began := schedule{rate, producers, 2 * latencyPeriod}, time.Now()
 		var took []time.Duration
-		c, err := b.costOf(func() error {
-			ctx, cancel := context.WithCancel(ctx)
-			defer cancel()
-			began := time.Now()
-			errs := make([]error, producers)
-			var sending sync.WaitGroup
-			for i := range producers {
-				sending.Go(func() {
-					first := began.Add(time.Duration(i) * time.Second / time.Duration(rate))
-					if errs[i] = send(ctx, leader, topic, began, first, rate/producers, n/producers); errs[i] != nil {
-						cancel()
-					}
-				})
-			}
-			var err error
-			if took, err = receive(ctx, leader, topic, began, n); err != nil {
-				cancel()
-			}
-			sending.Wait()
-			return errors.Join(append(errs, err)...)
+		running.Go(func() (err error) {
+			took, err = receive(alive, leader, topic, began, 1+s.requests())
+			return err
 		})
-		if err != nil {
+		running.Go(func() (err error) {
+			if err = messages[0].send(0); err == nil {
+				_, err = s.run(alive, func(i int, due time.Time) error { return messages[i].send(due.Sub(began)) })
+			}
+			return err
+		})
+		if err := running.Wait(); err != nil {
 			return nil, err
 		}
-		list = append(latencies(took), measured{cpuPerMessage, c.perMillion(float64(n))})
-		if c.period > latencyPeriod*11/10 || c.perSecond(c.cpu) > fullLoad*float64(runtime.NumCPU()) {
-			list = append(list, measured{figure: overloaded})
-		}
-		return list, nil
+		return percentiles(took[1:], s.period, p50, p99), nil
 	}
-}
-
-// send sends n messages at a steady rate. The first message is due at the time `first`. Each message holds the time from
-// `began` until it is due.
-func send(ctx context.Context, addr, topic string, began, first time.Time, rate, n int) error {
-	w, err := dial(ctx, addr)
-	if err != nil {
-		return err
-	}
-	defer w.Close()
-	m, req, err := newMessage(w, topic)
-	if err != nil {
-		return err
-	}
-	return w.pump(rate, func(i int) []byte {
-		if i == n {
-			return nil
-		}
-		due := first.Add(time.Duration(i) * time.Second / time.Duration(rate))
-		if early := time.Until(due); early > 0 {
-			time.Sleep(early)
-		}
-		return m.at(due.Sub(began))
-	}, func(_ int, _ time.Duration, response []byte) error { return checkProduced(w, req, response) })
 }
 
 // receive reads n messages and returns the latency of each.
@@ -138,7 +113,7 @@ func receive(ctx context.Context, addr, topic string, began time.Time, n int) (t
 		return nil, err
 	}
 	defer w.Close()
-	m, _, err := newMessage(w, topic)
+	m, err := newMessage(w, topic)
 	if err != nil {
 		return nil, err
 	}

@@ -16,34 +16,18 @@ import (
 
 func hostPort(host string, port int32) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
 
-// route is a broker with the partitions that it leads.
-type route struct {
-	addr       string
-	partitions []int32
-}
-
-// leadersOf returns the leaders of a topic's partitions. The first route has partition 0.
-func leadersOf(ctx context.Context, addr, topic string) (routes []route, err error) {
+// firstLeader returns the address of the leader of a topic with one partition.
+func firstLeader(ctx context.Context, addr, topic string) (string, error) {
 	resp, err := metadataOf(ctx, addr, topic)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	partitions := resp.Topics[0].Partitions
-	slices.SortFunc(partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return int(a.Partition - b.Partition) })
-	for _, p := range partitions {
-		i := slices.IndexFunc(resp.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == p.Leader })
-		if i < 0 {
-			return nil, fmt.Errorf("partition %d of %s has no leader", p.Partition, topic)
+	for _, b := range resp.Brokers {
+		if b.NodeID == resp.Topics[0].Partitions[0].Leader {
+			return hostPort(b.Host, b.Port), nil
 		}
-		leader := hostPort(resp.Brokers[i].Host, resp.Brokers[i].Port)
-		at := slices.IndexFunc(routes, func(r route) bool { return r.addr == leader })
-		if at < 0 {
-			at = len(routes)
-			routes = append(routes, route{addr: leader})
-		}
-		routes[at].partitions = append(routes[at].partitions, p.Partition)
 	}
-	return routes, nil
+	return "", fmt.Errorf("%s has no leader", topic)
 }
 
 // metadataOf returns a broker's description of the cluster and of one topic.

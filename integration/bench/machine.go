@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
-	"time"
 )
 
 // machine describes the machine: processor, kernel and Go version.
@@ -31,19 +30,16 @@ func machine() string {
 		runtime.NumCPU(), model, kernel, runtime.Version())
 }
 
-// version returns the date and the commit that is measured. If the files have changes that are not in the commit,
-// the text ends with "and changes". Changes of the files that the bench writes do not matter.
-func version(ctx context.Context) string {
-	day := time.Now().Format(time.DateOnly)
-	commit, err := exec.CommandContext(ctx, "git", "rev-parse", "--short", "HEAD").Output()
+// productCommit returns the last commit that has changed the product. If its files have changes that are not in a commit, the text ends with "-dirty".
+func productCommit(ctx context.Context) string {
+	product := []string{"--", ":/", ":(top,exclude)*.md", ":(top,exclude)*_test.go", ":(top,exclude)docs", ":(top,exclude)integration", ":(top,exclude)compat"}
+	commit, err := exec.CommandContext(ctx, "git", append([]string{"log", "-1", "--format=%h"}, product...)...).Output()
 	if err != nil {
-		return day
+		return "unknown"
 	}
-	changes, err := exec.CommandContext(ctx, "git", "status", "--porcelain", "--untracked-files=no", "--",
-		":/", ":(top,exclude)README.md", ":(top,exclude)docs/reference/performance.*").Output()
-	text := day + " " + strings.TrimSpace(string(commit))
+	changes, err := exec.CommandContext(ctx, "git", append([]string{"status", "--porcelain"}, product...)...).Output()
 	if err != nil || len(changes) > 0 {
-		text += " and changes"
+		return strings.TrimSpace(string(commit)) + "-dirty"
 	}
-	return text
+	return strings.TrimSpace(string(commit))
 }

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// allocate reserves disk blocks for the first n bytes of a file.
-func allocate(f *os.File, n int64) error { return unix.Fallocate(int(f.Fd()), 0, 0, n) }
+// allocate reserves disk blocks for n bytes at the end of a file.
+func allocate(f *os.File, from, n int64) error { return unix.Fallocate(int(f.Fd()), 0, from, n) }
 
 // evict writes all logs below dir to the disk and drops them from the page cache.
 func evict(dir string) error {
@@ -24,7 +24,9 @@ func evict(dir string) error {
 			return err
 		}
 		f, err := os.OpenFile(path, os.O_RDWR, 0)
-		if err != nil {
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		} else if err != nil {
 			return err
 		}
 		defer f.Close()
@@ -54,3 +56,27 @@ func cpuTimeOf(pid int) (time.Duration, error) {
 	err := unix.ClockGettime(int32(^pid<<3|scheduled), &t)
 	return time.Duration(t.Nano()), err
 }
+
+// alarm lets one goroutine sleep. Go's timers wake an idle process up to 1 ms late, which is more than most latencies.
+type alarm struct {
+	fd   int
+	file *os.File
+}
+
+func newAlarm() (alarm, error) {
+	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
+	return alarm{fd, os.NewFile(uintptr(fd), "alarm")}, err
+}
+
+func (a alarm) sleep(d time.Duration) error {
+	if d <= 0 {
+		return nil
+	}
+	err := unix.TimerfdSettime(a.fd, 0, &unix.ItimerSpec{Value: unix.NsecToTimespec(int64(d))}, nil)
+	if err == nil {
+		_, err = a.file.Read(make([]byte, 8))
+	}
+	return err
+}
+
+func (a alarm) close() { a.file.Close() }

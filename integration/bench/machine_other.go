@@ -3,18 +3,31 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"time"
 )
 
 // allocate sets the size of a file. The system allocates its blocks when they are written.
-func allocate(f *os.File, n int64) error { return f.Truncate(n) }
+func allocate(f *os.File, from, n int64) error { return f.Truncate(from + n) }
 
-// evict returns errUnsupported: this system has no call that drops a file from the page cache.
-func evict(string) error { return errUnsupported }
+// evict returns errors.ErrUnsupported: this system has no call that drops a file from the page cache.
+func evict(string) error { return errors.ErrUnsupported }
 
 // makeRoom does nothing. On Linux it prevents that a broker waits for memory from the host of a virtual machine. Other systems did not show such a wait.
 func makeRoom(int) error { return nil }
 
-// cpuTimeOf returns errUnsupported: only Linux shows the resources of another process.
-func cpuTimeOf(int) (time.Duration, error) { return 0, errUnsupported }
+// cpuTimeOf returns errors.ErrUnsupported: only Linux shows the resources of another process.
+func cpuTimeOf(int) (time.Duration, error) { return 0, errors.ErrUnsupported }
+
+// alarm lets one goroutine sleep.
+type alarm struct{}
+
+func newAlarm() (alarm, error) { return alarm{}, nil }
+
+func (alarm) sleep(d time.Duration) error {
+	time.Sleep(d)
+	return nil
+}
+
+func (alarm) close() {}

@@ -1,11 +1,14 @@
 package main
 
-import "os"
+import (
+	"errors"
+	"os"
+)
 
 // The benchmark does not run on Windows.
 
-func mapFile(*os.File, int64) ([]byte, error) { return nil, errUnsupported }
+func mapFile(*os.File, int64) ([]byte, error) { return nil, errors.ErrUnsupported }
 
-func unmapFile([]byte) error { return errUnsupported }
+func unmapFile([]byte) error { return errors.ErrUnsupported }
 
 func syncAll() {}

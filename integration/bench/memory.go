@@ -6,52 +6,24 @@ import (
 )
 
 // idlePeriod is how long the brokers get no requests.
-const idlePeriod = 5 * time.Second
+const idlePeriod = 2 * time.Second
 
-var (
-	anonymousMemory = figure{"RssAnon MiB", lowerIsBetter}
-	idleCores       = figure{costPrefix + " cores", lowerIsBetter}
-)
-
-// idleRow returns the row for idle brokers. It needs brokers that have just started, so it must follow a row that
-// restarts them. It measures all brokers at the same time, because idle brokers do not disturb each other.
+// idleRow needs brokers that have just started, so it must follow a row that restarts them.
 func idleRow() row {
-	return row{set: "idle", name: "idle after start-up, no topics", run: idle, together: true}
+	return row{name: "idle", headline: true, floor: true, together: true, run: idle}
 }
 
-// idle measures the CPU time and memory of a broker that gets no requests.
-func idle(ctx context.Context, l load, b *broker) ([]measured, error) {
-	before, err := b.usage()
+func idle(ctx context.Context, _ load, b *broker) ([]measured, error) {
+	c, err := b.costOf(func() error { return sleep(ctx, idlePeriod) })
 	if err != nil {
 		return nil, err
 	}
-	began := time.Now()
-	select {
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-time.After(idlePeriod):
-	}
-	after, err := b.usage()
-	if err != nil {
-		return nil, err
-	}
-	list, err := memory(ctx, l, b)
-	return append([]measured{{idleCores, (after.CPU - before.CPU).Seconds() / time.Since(began).Seconds()}}, list...), err
+	memory, err := memoryOf(b)
+	return []measured{memory, {figure{cpuName, "ms/s", lowerIsBetter}, 1000 * c.perSecond(c.cpu)}}, err
 }
 
-// memoryRow returns a row that measures the brokers' memory after all earlier rows. The
-// parameter `after` describes these rows in the name of the new row.
-func memoryRow(set, after string) row {
-	return row{set: set, name: "memory after " + after, noWarmUp: true, once: true, run: memory}
-}
-
-func memory(_ context.Context, _ load, b *broker) ([]measured, error) {
+// memoryOf leaves out the mapped files, which are page cache.
+func memoryOf(b *broker) (measured, error) {
 	u, err := b.usage()
-	if err != nil {
-		return nil, err
-	}
-	return []measured{
-		{anonymousMemory, float64(u.RSSAnon) / (1 << 20)},
-		{figure{"peak RSS MiB", lowerIsBetter}, float64(u.PeakRSS) / (1 << 20)},
-	}, nil
+	return measured{figure{"memory", "MiB", lowerIsBetter}, float64(u.RSSAnon) / (1 << 20)}, err
 }

@@ -13,21 +13,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"blumfeld/integration/process"
 )
 
-const promotedPartitions = 100
-
-// mirrorRows come last on their brokers, because their sources and MirrorMaker keep running.
-func mirrorRows() []row {
+// mirrorRow comes last on its brokers, because their sources and MirrorMaker keep running.
+func mirrorRow() row {
 	p := defaultLoad.with(func(p *produceLoad) { p.partitions, p.batch, p.payload, p.lz4 = 12, 128<<10, prose, true })
-	return []row{
-		{set: "mirror", name: "copy a backlog from Apache Kafka, lz4: a mirror, or MirrorMaker 2 and its destination", run: p.copyBacklog, fills: true},
-		{set: "mirror", name: "promote a caught-up mirror of " + count(promotedPartitions, "partition"), run: promoteMirror, noWarmUp: true},
-	}
+	return row{name: "copy a backlog from Apache Kafka", run: p.copyBacklog, fills: true}
 }
 
 // mirrorSite is an Apache Kafka from which one broker gets a copy.
@@ -136,9 +130,9 @@ func (p produceLoad) copyBacklog(ctx context.Context, l load, b *broker) ([]meas
 	if err != nil {
 		return nil, err
 	}
-	payers, steer := b, func(command string, _ syscall.Signal) error { return b.mirror(ctx, command, s.topic) }
+	steer := func(command string, _ syscall.Signal) error { return b.mirror(ctx, command, s.topic) }
 	if s.maker != nil {
-		payers, steer = &broker{nodes: []*broker{b, s.maker}}, func(_ string, signal syscall.Signal) error { return process.Signal(s.maker.pid, signal) }
+		steer = func(_ string, signal syscall.Signal) error { return process.Signal(s.maker.pid, signal) }
 	}
 	if err := steer("pause", process.SIGSTOP); err != nil {
 		return nil, err
@@ -148,7 +142,7 @@ func (p produceLoad) copyBacklog(ctx context.Context, l load, b *broker) ([]meas
 		return nil, err
 	}
 	s.end += added
-	c, err := payers.costOf(func() error {
+	c, err := b.costOf(func() error {
 		if err := steer("resume", process.SIGCONT); err != nil {
 			return err
 		}
@@ -157,26 +151,19 @@ func (p produceLoad) copyBacklog(ctx context.Context, l load, b *broker) ([]meas
 	if err != nil {
 		return nil, err
 	}
-	return c.ofBytes(int(added) * p.partitions * p.record), errors.Join(p.checkCopy(ctx, b.addr, s.topic, s.end-added, s.end), s.empty(ctx))
+	return []measured{c.speedOf(int(added) * p.partitions * p.record)}, errors.Join(p.checkCopy(ctx, b.addr, s.topic, s.end-added, s.end), s.empty(ctx))
 }
 
 // empty frees the source's disk.
 func (s *mirrorSite) empty(ctx context.Context) error {
-	return s.atEnds(ctx, s.topic, func(a *kadm.Client, ends kadm.Offsets) error {
-		_, err := a.DeleteRecords(ctx, ends)
-		return err
-	})
-}
-
-func (s *mirrorSite) atEnds(ctx context.Context, topic string, do func(*kadm.Client, kadm.Offsets) error) error {
 	a, err := kadm.NewOptClient(process.ClientOptions(s.source.addr)...)
 	if err != nil {
 		return err
 	}
 	defer a.Close()
-	ends, err := a.ListEndOffsets(ctx, topic)
+	ends, err := a.ListEndOffsets(ctx, s.topic)
 	if err == nil {
-		err = do(a, ends.Offsets())
+		_, err = a.DeleteRecords(ctx, ends.Offsets())
 	}
 	return err
 }
@@ -184,7 +171,7 @@ func (s *mirrorSite) atEnds(ctx context.Context, topic string, do func(*kadm.Cli
 // fillEvenly produces about n bytes of values, and returns the number of records that each partition has got.
 func (p produceLoad) fillEvenly(ctx context.Context, addr, topic string, n int) (int64, error) {
 	rounds := max(1, n/(pumps*p.partitions*p.records()*p.record))
-	_, err := p.pump(ctx, addr, topic, rounds*p.partitions)
+	err := p.pump(ctx, addr, topic, rounds*p.partitions)
 	return int64(rounds * pumps * p.records()), err
 }
 
@@ -234,47 +221,4 @@ func (p produceLoad) checkCopy(ctx context.Context, addr, topic string, from, to
 		}
 	}
 	return nil
-}
-
-// promoteMirror has a group with offsets in all partitions. Afterwards each partition must take a write at once.
-func promoteMirror(ctx context.Context, l load, b *broker) ([]measured, error) {
-	if b.binary == "" {
-		return nil, errUnsupported
-	}
-	p := defaultLoad.with(func(p *produceLoad) { p.partitions = promotedPartitions })
-	s, err := b.mirrorSite(ctx, l)
-	if err != nil {
-		return nil, err
-	}
-	topic, err := newTopic(ctx, s.source.addr, promotedPartitions)
-	if err != nil {
-		return nil, err
-	}
-	end, err := p.fillEvenly(ctx, s.source.addr, topic, 0)
-	if err == nil {
-		err = s.atEnds(ctx, topic, func(a *kadm.Client, ends kadm.Offsets) error {
-			for { // the first commit waits for its coordinator
-				if err := a.CommitAllOffsets(ctx, topic, ends); !kerr.IsRetriable(err) || sleep(ctx, 100*time.Millisecond) != nil {
-					return err
-				}
-			}
-		})
-	}
-	if err == nil {
-		err = b.mirror(ctx, "create", topic, topic, "--from", s.source.addr)
-	}
-	if err == nil {
-		err = p.awaitEnds(ctx, b.addr, topic, end)
-	}
-	if err != nil {
-		return nil, err
-	}
-	c, err := b.costOf(func() error { return b.mirror(ctx, "promote", topic) })
-	if err == nil {
-		_, err = p.fillEvenly(ctx, b.addr, topic, 0)
-	}
-	if err == nil {
-		err = errors.Join(p.checkCopy(ctx, b.addr, topic, 0, 2*end), b.mirror(ctx, "delete", topic, "--yes"), deleteTopic(ctx, b.addr, topic))
-	}
-	return []measured{{figure{"ms from the start of the process to its end", lowerIsBetter}, ms(c.period)}}, err
 }

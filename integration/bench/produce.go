@@ -3,15 +3,14 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -19,8 +18,7 @@ const (
 	pumpDepth = 8 // produce requests in flight on each connection
 )
 
-// produceLoad is the load of a produce row. The requests are encoded beforehand and sent over several connections, with
-// many in flight. So the broker is the limit and not the client.
+// produceLoad is the load of a produce row. The requests are encoded beforehand, so the broker is the limit and not the client.
 type produceLoad struct {
 	partitions int
 	together   int // partitions in one request
@@ -29,14 +27,10 @@ type produceLoad struct {
 	acks       int16
 	payload    payload
 	lz4        bool
-	divisor    int // divides the number of bytes that the row produces, because small records take longer
-	// keepTopic makes all runs of a row on one broker use the same topic. Apache Kafka needs a long time for the first record of
-	// each partition. If all runs use one topic, only the warm-up includes this time.
-	keepTopic bool
 }
 
 // defaultLoad produces to one partition, with a producer's default batch size.
-var defaultLoad = produceLoad{partitions: 1, together: 1, record: recordBytes, batch: 16 << 10, acks: -1, divisor: 1}
+var defaultLoad = produceLoad{partitions: 1, together: 1, record: recordBytes, batch: 16 << 10, acks: -1}
 
 // with returns a changed copy of p.
 func (p produceLoad) with(change func(*produceLoad)) produceLoad {
@@ -52,149 +46,150 @@ func (p produceLoad) encoded() []byte {
 	return encodeBatch(p.payload.values(p.records(), p.record), p.lz4)
 }
 
-var recordRate = figure{"records/s", higherIsBetter}
+func (p produceLoad) to(partitions, together int) produceLoad {
+	p.partitions, p.together = partitions, together
+	return p
+}
 
 func produceRows() []row {
-	large := defaultLoad.with(func(p *produceLoad) { p.batch = 128 << 10 })
-	to := func(partitions, together int) produceLoad {
-		return defaultLoad.with(func(p *produceLoad) { p.partitions, p.together = partitions, together })
-	}
-	withBareLoop := func(r row) row {
-		r.onBareLoop = true
-		return r
-	}
 	return []row{
-		withBareLoop(defaultLoad.row()),
-		to(12, 12).row(),
-		to(1000, 50).with(func(p *produceLoad) { p.keepTopic = true }).row(),
-		to(12, 12).with(func(p *produceLoad) { p.record, p.divisor = 100, 4 }).row(),
-		defaultLoad.with(func(p *produceLoad) { p.record = 16 << 10 }).row(),
-		withBareLoop(large.row()),
-		large.with(func(p *produceLoad) { p.payload, p.lz4 = prose, true }).row(),
-		defaultLoad.with(func(p *produceLoad) { p.acks = 1 }).row(),
-		defaultLoad.with(func(p *produceLoad) { p.acks = 0 }).row(),
+		{name: "produce to one partition", floor: true, fills: true, run: withCPU(defaultLoad.atTopSpeed)},
+		{name: "produce to 12 partitions", floor: true, fills: true, run: withCPU(defaultLoad.to(12, 12).atTopSpeed)},
+		{name: "produce to 1,000 partitions", fills: true, run: onlySpeed(defaultLoad.to(1000, 50).atTopSpeed)},
 	}
 }
 
-// row returns p as a row.
-func (p produceLoad) row() row {
-	return row{set: "produce", name: "produce, " + p.name(), run: p.run, fills: true}
+func produceLatencyRows() (list []row) {
+	for _, c := range []struct {
+		name string
+		rate int
+		produceLoad
+	}{
+		{"with acks=1", 4000, defaultLoad.with(func(p *produceLoad) { p.acks = 1 })},
+		{"of one 16 KiB record", 4000, defaultLoad.with(func(p *produceLoad) { p.record = 16 << 10 })},
+		{"of 128 KiB with lz4", 1000, defaultLoad.with(func(p *produceLoad) { p.batch, p.payload, p.lz4 = 128<<10, prose, true })},
+		{"to 10 of 1,000 partitions", 500, defaultLoad.to(1000, 10)},
+	} {
+		list = append(list, row{name: fmt.Sprintf("%s produces/s %s", show(float64(c.rate)), c.name), fills: true,
+			run: func(ctx context.Context, _ load, b *broker) (list []measured, err error) {
+				err = c.onTopic(ctx, b, func(topic string) (err error) {
+					list, err = c.atRate(ctx, b.addr, topic, schedule{c.rate, pumps, latencyPeriod}, p99)
+					return err
+				})
+				return list, err
+			}})
+	}
+	return list
 }
 
-func (p produceLoad) name() string {
-	parts := []string{count(p.partitions, "partition"), size(p.record) + " records", size(p.batch) + " batches"}
-	if p.records() == 1 {
-		parts[2] = "one record per batch"
+// transfer is a run that moves bytes as fast as it can.
+type transfer = func(context.Context, load, *broker) (c cost, bytes int, err error)
+
+func onlySpeed(run transfer) rowWork {
+	return func(ctx context.Context, l load, b *broker) ([]measured, error) {
+		c, bytes, err := run(ctx, l, b)
+		return []measured{c.speedOf(bytes)}, err
 	}
-	if p.lz4 {
-		parts = append(parts, "lz4")
-	}
-	return strings.Join(append(parts, "acks="+map[int16]string{-1: "all", 0: "0", 1: "1"}[p.acks]), ", ")
 }
 
-func (p produceLoad) run(ctx context.Context, l load, b *broker) (list []measured, err error) {
-	topic := b.keptTopic
-	if topic == "" {
-		if topic, err = newTopicOn(ctx, b, int32(p.partitions)); err != nil {
-			return nil, err
-		}
+func withCPU(run transfer) rowWork {
+	return func(ctx context.Context, l load, b *broker) ([]measured, error) {
+		c, bytes, err := run(ctx, l, b)
+		return []measured{c.speedOf(bytes), c.cpuOf(bytes)}, err
 	}
-	if p.keepTopic {
-		b.keptTopic = topic
-	} else {
-		defer func() { err = errors.Join(err, deleteTopicOn(ctx, b, topic)) }()
+}
+
+// onTopic calls `do` with a topic whose partitions have their first records, which cost more than later ones. A large topic stays for all runs,
+// because Apache Kafka needs seconds for it.
+func (p produceLoad) onTopic(ctx context.Context, b *broker, do func(topic string) error) error {
+	topic, err := b.keep(ctx, int32(p.partitions), func(topic string) error {
+		return p.pump(ctx, cmp.Or(b.loadAddr, b.addr), topic, p.partitions/p.together)
+	})
+	if err == nil {
+		err = do(topic)
 	}
-	// The first record of a partition costs more than later records: the indexes of the partition get their first page.
-	if _, err := p.pump(ctx, cmp.Or(b.loadAddr, b.addr), topic, p.partitions/p.together); err != nil {
-		return nil, err
+	if err == nil && p.partitions <= clusterPartitions {
+		err = b.deleteKeptTopic(ctx)
 	}
-	perRequest := p.together * p.records()
-	requests := max(1, l.bytes/p.divisor/(perRequest*p.record)/pumps)
-	var took []time.Duration
-	c, err := b.costOf(func() error {
-		took, err = p.pump(ctx, cmp.Or(b.loadAddr, b.addr), topic, requests)
+	return err
+}
+
+func (p produceLoad) atTopSpeed(ctx context.Context, l load, b *broker) (c cost, bytes int, err error) {
+	perRequest := p.together * p.records() * p.record
+	requests := max(1, l.bytes/perRequest/pumps)
+	err = p.onTopic(ctx, b, func(topic string) (err error) {
+		c, err = b.costOf(func() error { return p.pump(ctx, cmp.Or(b.loadAddr, b.addr), topic, requests) })
 		return err
 	})
+	return c, pumps * requests * perRequest, err
+}
+
+// atRate gives each worker a connection, with one request in flight.
+func (p produceLoad) atRate(ctx context.Context, addr, topic string, s schedule, which ...figure) ([]measured, error) {
+	all, closeAll, err := dialMany(ctx, addr, s.workers)
 	if err != nil {
 		return nil, err
 	}
-	n := float64(pumps * requests)
-	records := n * float64(perRequest)
-	bytes := records * float64(p.record)
-	return append([]measured{
-		{throughput, c.perSecond(bytes / (1 << 20))},
-		{recordRate, c.perSecond(records)},
-		{cpuPerGiB, c.perGiB(bytes)},
-		{cpuPerReq, c.perMillion(n)},
-	}, latencies(took)...), nil
+	defer closeAll()
+	senders := make([]produceRequests, s.workers)
+	sent := make([]int, s.workers)
+	for i, w := range all {
+		senders[i], sent[i] = p.requests(w, topic, p.encoded()), i*p.partitions/p.together/s.workers
+	}
+	return s.measure(ctx, func(i int, _ time.Time) error {
+		sent[i]++
+		response, err := all[i].send(senders[i].encoded(sent[i]))
+		if err == nil {
+			err = senders[i].check(sent[i], response)
+		}
+		return err
+	}, which...)
 }
 
-// latencies returns the percentiles of the requests' latencies, or nil if there are no latencies.
-func latencies(took []time.Duration) []measured {
-	if len(took) == 0 {
-		return nil
+// pump sends a number of requests on each connection.
+func (p produceLoad) pump(ctx context.Context, addr, topic string, requests int) error {
+	all, closeAll, err := dialMany(ctx, addr, pumps)
+	if err != nil {
+		return err
 	}
-	slices.Sort(took)
-	at := func(permille int) float64 { return ms(took[min(len(took)-1, len(took)*permille/1000)]) }
-	return []measured{
-		{figure{"p50 ms", lowerIsBetter}, at(500)},
-		{p99, at(990)},
-		{figure{"p99.9 ms", lowerIsBetter}, at(999)},
-	}
-}
-
-// pump sends a number of requests on each connection. It returns the time from each request to its response.
-func (p produceLoad) pump(ctx context.Context, addr, topic string, requests int) ([]time.Duration, error) {
+	defer closeAll()
 	batch := p.encoded()
-	took := make([][]time.Duration, pumps)
-	errs := make([]error, pumps)
-	var running sync.WaitGroup
-	for c := range pumps {
-		running.Go(func() {
-			w, err := dial(ctx, addr)
-			if err != nil {
-				errs[c] = err
-				return
-			}
-			defer w.Close()
-			took[c], errs[c] = p.pumpOne(w, topic, batch, requests)
-		})
+	var running errgroup.Group
+	for _, w := range all {
+		running.Go(func() error { return p.requests(w, topic, batch).pump(requests) })
 	}
-	running.Wait()
-	return slices.Concat(took...), errors.Join(errs...)
+	return running.Wait()
 }
 
-func (p produceLoad) pumpOne(w *wire, topic string, batch []byte, requests int) (took []time.Duration, err error) {
-	var reqs []*kmsg.ProduceRequest
-	var encoded [][]byte
+// produceRequests are the requests of one connection. They repeat when each partition has had its turn.
+type produceRequests struct {
+	*wire
+	requests []*kmsg.ProduceRequest
+	frames   [][]byte
+}
+
+func (p produceLoad) requests(w *wire, topic string, batch []byte) produceRequests {
+	r := produceRequests{wire: w}
 	for together := range slices.Chunk(firstPartitions(p.partitions), p.together) {
 		req := produceRequest(topic, p.acks, batch, together...)
-		reqs, encoded = append(reqs, req), append(encoded, w.encode(req))
+		r.requests, r.frames = append(r.requests, req), append(r.frames, w.encode(req))
 	}
-	if p.acks == 0 {
-		for i := range requests {
-			if err := w.write(encoded[i%len(encoded)]); err != nil {
-				return nil, err
-			}
-		}
-		// There are no responses. One more request with acks=1 shows when the broker has handled all requests.
-		last := produceRequest(topic, 1, batch, 0)
-		response, err := w.send(w.encode(last))
-		if err != nil {
-			return nil, err
-		}
-		return nil, checkProduced(w, last, response)
-	}
-	err = w.pump(pumpDepth, func(i int) []byte {
-		if i == requests {
+	return r
+}
+
+func (r produceRequests) encoded(i int) []byte { return r.frames[i%len(r.frames)] }
+
+func (r produceRequests) check(i int, response []byte) error {
+	return checkProduced(r.wire, r.requests[i%len(r.requests)], response)
+}
+
+func (r produceRequests) pump(n int) error {
+	return r.wire.pump(pumpDepth, func(i int) []byte {
+		if i == n {
 			return nil
 		}
-		return encoded[i%len(encoded)]
-	}, func(i int, d time.Duration, response []byte) error {
-		took = append(took, d)
-		return checkProduced(w, reqs[i%len(reqs)], response)
-	})
-	return took, err
+		return r.encoded(i)
+	}, r.check)
 }
 
 // firstPartitions returns the numbers of the first n partitions.

@@ -30,9 +30,9 @@ func profile(ctx context.Context, chosen []row, binary, work string, l load, dir
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	for _, s := range setups {
+	for _, s := range setups() {
 		list := s.rows(chosen)
-		if len(list) == 0 || s.own {
+		if len(list) == 0 || s.kind == onProgram || s.kind == onSpring {
 			continue
 		}
 		b, err := s.ours(binary, work, "--debug-address", address)
@@ -44,9 +44,6 @@ func profile(ctx context.Context, chosen []row, binary, work string, l load, dir
 			return err
 		}
 		for _, r := range list {
-			if r.final {
-				continue
-			}
 			fmt.Fprintln(os.Stderr, r.name)
 			if err = profileRow(ctx, r, l, b, address, filepath.Join(dir, fileName(r.name)+".pprof")); err == nil {
 				err = b.deleteKeptTopic(ctx)

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"sync"
-	"time"
 )
 
 // pump sends requests over one connection, with up to `depth` requests in flight. It costs the client little CPU
@@ -14,8 +13,8 @@ import (
 // same bytes each time. The function `received` gets each response in the order of the requests. The response is
 // valid until `received` returns. An error from `received` ends the pump. The two functions run on two
 // goroutines.
-func (w *wire) pump(depth int, next func(i int) []byte, received func(i int, took time.Duration, response []byte) error) error {
-	sent := make(chan time.Time, depth) // start of each request in flight
+func (w *wire) pump(depth int, next func(i int) []byte, received func(i int, response []byte) error) error {
+	sent := make(chan struct{}, depth)
 	free := make(chan struct{}, depth)
 	first := w.id + 1
 	over := make(chan struct{}) // closed when no more responses are read
@@ -33,20 +32,19 @@ func (w *wire) pump(depth int, next func(i int) []byte, received func(i int, too
 			if request == nil {
 				return
 			}
-			start := time.Now()
 			if failed = w.write(request); failed != nil {
 				return
 			}
-			sent <- start
+			sent <- struct{}{}
 		}
 	})
 	err := func() error {
 		defer close(over)
 		i := 0
-		for start := range sent {
+		for range sent {
 			response, err := w.receive(first + uint32(i))
 			if err == nil {
-				err = received(i, time.Since(start), response)
+				err = received(i, response)
 			}
 			if err != nil {
 				w.conn.Close() // wakes the writer

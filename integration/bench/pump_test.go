@@ -7,22 +7,24 @@ import (
 	"errors"
 	"hash/crc32"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // startBare runs a bare loop (bare.go) in this process until the test ends. It returns the address of the loop.
-func startBare(t *testing.T) string {
+func startBare(t *testing.T, followers ...string) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	served := make(chan error, 1)
-	go func() { served <- serveBare(l, t.TempDir(), 16<<20) }()
+	dir, served := t.TempDir(), make(chan error, 1)
+	go func() { served <- serveBare(l, dir, followers) }()
 	t.Cleanup(func() {
 		l.Close()
 		if err := <-served; !errors.Is(err, net.ErrClosed) {
@@ -32,19 +34,81 @@ func startBare(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// The bare loop acknowledges the rows' produce requests and returns as many bytes as their fetches ask for.
-func TestPumpToBareLoop(t *testing.T) {
-	addr := startBare(t)
-	for _, acks := range []int16{-1, 1} {
-		p := defaultLoad.with(func(p *produceLoad) { p.record, p.batch, p.acks = 100, 1000, acks })
-		took, err := p.pump(t.Context(), addr, "t", 50)
-		if want := pumps * 50; err != nil || len(took) != want {
-			t.Errorf("acks=%d: got %d responses, want %d; error: %v", acks, len(took), want, err)
+// A real client gets back from the bare loop and from its follower what it has written, with each codec.
+func TestBareLoop(t *testing.T) {
+	follower := startBare(t)
+	addr := startBare(t, follower)
+	topic, err := newTopic(t.Context(), addr, 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	j, sent := newKeyedJSON(), 0
+	for _, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
+		cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(codec))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var records []*kgo.Record
+		for ; len(records) < 50; sent++ {
+			records = append(records, j.record(sent))
+		}
+		err = cl.ProduceSync(t.Context(), records...).FirstErr()
+		if cl.Close(); err != nil {
+			t.Fatal(err)
 		}
 	}
-	total, took, err := reader{4, 20, 2}.read(t.Context(), addr, "t")
-	if want := 40 * fetchBatches * len(fillLoad.encoded()); err != nil || total != want || len(took) != 40 {
-		t.Errorf("the reader got %d bytes in %d responses, want %d bytes in 40 responses; error: %v", total, len(took), want, err)
+	for _, addr := range []string{addr, follower} {
+		cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ConsumeTopics(topic))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(cl.Close)
+		for seen := make(map[int]bool); len(seen) < sent; {
+			fetches := cl.PollFetches(t.Context())
+			if err := fetches.Err(); err != nil {
+				t.Fatal(err)
+			}
+			for r := range fetches.RecordsAll() {
+				i := slices.IndexFunc(j.keys, func(key []byte) bool { return bytes.Equal(key, r.Key) })
+				if i < 0 || seen[i] || !bytes.Equal(r.Value, j.values[i]) {
+					t.Fatalf("the record %s is wrong, or comes twice", r.Key)
+				}
+				seen[i] = true
+			}
+		}
+	}
+}
+
+// The light client fills a topic of the bare loop, and gets full responses.
+func TestReader(t *testing.T) {
+	r, err := filled(t.Context(), load{bytes: 4 << 20}, &broker{addr: startBare(t)})
+	if err == nil {
+		err = r.read(t.Context(), 4, 2)
+	}
+	if err != nil || r.responses != 4 {
+		t.Errorf("a pass has %d responses, want 4; error: %v", r.responses, err)
+	}
+}
+
+// A request that blocks its worker counts for those that were due meanwhile.
+func TestScheduleCountsFromTheDueTime(t *testing.T) {
+	s := schedule{rate: 1000, workers: 2, period: 10 * time.Millisecond}
+	lastDue, calls := make(chan struct{}), 0
+	took, err := s.run(t.Context(), func(worker int, _ time.Time) error {
+		if worker == 0 {
+			<-lastDue
+		} else if calls++; calls == 5 {
+			close(lastDue)
+		}
+		return nil
+	})
+	if err != nil || len(took) != 10 {
+		t.Fatalf("got %d latencies, want 10; error: %v", len(took), err)
+	}
+	for i, d := range took[:5] {
+		if least := time.Duration(9-2*i) * time.Millisecond; d < least {
+			t.Errorf("request %d of the blocked worker took %v, want at least %v", i, d, least)
+		}
 	}
 }
 
@@ -52,13 +116,13 @@ func TestPumpToBareLoop(t *testing.T) {
 func TestPumpEndsWithAnError(t *testing.T) {
 	addr := startBare(t)
 	w, err := dial(t.Context(), addr)
-	if err != nil {
+	if err = errors.Join(err, createTopic(t.Context(), addr, "t", 1)); err != nil {
 		t.Fatal(err)
 	}
 	defer w.Close()
 	request := w.encode(produceRequest("t", 1, encodeBatch(noise.values(1, 10), false), 0))
 	refused := errors.New("refused")
-	err = w.pump(3, func(int) []byte { return request }, func(i int, _ time.Duration, _ []byte) error {
+	err = w.pump(3, func(int) []byte { return request }, func(i int, _ []byte) error {
 		if i == 10 {
 			return refused
 		}
@@ -72,7 +136,7 @@ func TestPumpEndsWithAnError(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer w.Close()
-	err = w.pump(3, func(int) []byte { return request }, func(i int, _ time.Duration, _ []byte) error {
+	err = w.pump(3, func(int) []byte { return request }, func(i int, _ []byte) error {
 		if i == 10 {
 			cancel()
 		}
@@ -116,7 +180,7 @@ func TestEncodeBatch(t *testing.T) {
 // The consumer finds the time of a message at the expected position, and the batch has a correct checksum.
 func TestMessageCarriesItsTime(t *testing.T) {
 	w := &wire{formatter: kmsg.NewRequestFormatter()}
-	m, _, err := newMessage(w, "topic")
+	m, err := newMessage(w, "topic")
 	if err != nil {
 		t.Fatal(err)
 	}

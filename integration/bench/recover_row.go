@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,14 +21,10 @@ const recoveredPartitions = 1000
 
 // recoverAllDisks lets a broker upload one record of each partition, loses its disk, and measures `recover`. Only this command has a slow store.
 // Each build fills its own bucket, so an older one can take part.
-func recoverAllDisks(ctx context.Context, l load, program *broker) (list []measured, err error) {
+func recoverAllDisks(ctx context.Context, _ load, program *broker) (list []measured, err error) {
 	objects := new(buckettest.Mem)
 	store := &buckettest.S3{Bucket: "bench", Store: objects}
-	var requests atomic.Int64
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		requests.Add(1)
-		store.ServeHTTP(w, r)
-	}))
+	server := httptest.NewServer(store)
 	defer server.Close()
 	if err := useStore(server.URL); err != nil {
 		return nil, err
@@ -43,7 +37,7 @@ func recoverAllDisks(ctx context.Context, l load, program *broker) (list []measu
 	if err := b.start(ctx); err != nil {
 		return nil, err
 	}
-	partitions := firstPartitions(l.recovered)
+	partitions := firstPartitions(recoveredPartitions)
 	topic, err := uploadOneRecord(ctx, b.addr, partitions)
 	for err == nil && !slices.ContainsFunc(objects.Keys(""), func(key string) bool { return strings.Contains(key, "/parts/metadata/") }) {
 		err = sleep(ctx, storeDelay)
@@ -53,13 +47,12 @@ func recoverAllDisks(ctx context.Context, l load, program *broker) (list []measu
 	}
 
 	store.SetDelay(storeDelay)
-	before, began := requests.Load(), time.Now()
+	began := time.Now()
 	out, err := exec.CommandContext(ctx, b.binary, "recover", "--tier", "s3://bench", "--take-over", "--log-dirs", b.dir).CombinedOutput()
 	if err != nil {
 		return nil, fmt.Errorf("%w\n%s", err, out)
 	}
-	list = []measured{{figure{"s from the start of the command to its end", lowerIsBetter}, time.Since(began).Seconds()},
-		{figure{"requests", lowerIsBetter}, float64(requests.Load() - before)}}
+	list = []measured{{duration, ms(time.Since(began))}}
 	store.SetDelay(0)
 	if err := b.start(ctx); err != nil {
 		return nil, err

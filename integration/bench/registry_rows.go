@@ -1,19 +1,13 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"net/http"
-	"strconv"
-	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -24,9 +18,6 @@ import (
 )
 
 const (
-	storedSchemas     = 100_000
-	lookupConnections = 8
-	lookedUpSchemas   = 100
 	// validationRounds is how often the kinds of topics take turns, so that a slow phase of the machine affects all of them.
 	validationRounds = 4
 
@@ -45,7 +36,7 @@ const (
 
 func registryRows() []row {
 	of := func(name string, run func(context.Context, load, *broker, *sr.Client) ([]measured, error)) row {
-		return row{set: "registry", own: true, noWarmUp: true, name: name, run: func(ctx context.Context, l load, b *broker) (list []measured, err error) {
+		return row{setup: onProgram, slow: true, noWarmUp: true, name: name, run: func(ctx context.Context, l load, b *broker) (list []measured, err error) {
 			c := &joinedCluster{binary: b.binary, dir: b.dir}
 			defer func() { err = errors.Join(err, c.end()) }()
 			if _, err := c.add(ctx); err != nil {
@@ -59,123 +50,9 @@ func registryRows() []row {
 		}}
 	}
 	return []row{
-		of("look up a schema by id, "+count(lookupConnections, "connection"), lookUpSchemas),
-		of("validate Avro, 300 B records, 16 KiB batches", purchases{sr.TypeAvro, avroPurchase}.validate),
-		of("validate Protobuf, 300 B records, 16 KiB batches", purchases{sr.TypeProtobuf, protobufPurchase}.validate),
-		of("load "+count(storedSchemas, "schema")+" after a restart", loadSchemas),
+		of("the broker validates Avro", purchases{sr.TypeAvro, avroPurchase}.validate),
+		of("the broker validates Protobuf", purchases{sr.TypeProtobuf, protobufPurchase}.validate),
 	}
-}
-
-// storeSchemas writes schemas with the ids 1 to n into the registry's topic, as an import does. Each subject has ten versions.
-func storeSchemas(ctx context.Context, addr string, n int) error {
-	cl, err := kgo.NewClient(append(process.ClientOptions(addr), kgo.DefaultProduceTopic("_schemas"), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
-	if err != nil {
-		return err
-	}
-	defer cl.Close()
-	if _, err := kadm.NewClient(cl).CreateTopic(ctx, 1, 1, map[string]*string{"cleanup.policy": new("compact")}, "_schemas"); err != nil {
-		return err
-	}
-	var text bytes.Buffer
-	if err := json.Compact(&text, []byte(avroPurchase)); err != nil {
-		return err
-	}
-	records := make([]*kgo.Record, n)
-	for i := range records {
-		version := fmt.Sprintf(`"subject":"topic-%d-value","version":%d`, i/10, i%10+1)
-		records[i] = kgo.KeyStringRecord(`{"keytype":"SCHEMA",`+version+`,"magic":1}`,
-			fmt.Sprintf(`{%s,"id":%d,"schema":%q,"deleted":false}`, version, i+1, fmt.Sprintf(`{"doc":"%d",%s`, i, text.Bytes()[1:])))
-	}
-	return cl.ProduceSync(ctx, records...).FirstErr()
-}
-
-func loadSchemas(ctx context.Context, _ load, b *broker, registry *sr.Client) ([]measured, error) {
-	if err := storeSchemas(ctx, b.addr, storedSchemas); err != nil {
-		return nil, err
-	}
-	if err := b.restart(ctx); err != nil {
-		return nil, err
-	}
-	for {
-		_, err := registry.SchemaByID(ctx, storedSchemas)
-		if err == nil {
-			break
-		}
-		// A request waits only 10 s for the schemas.
-		if response, ok := errors.AsType[*sr.ResponseError](err); !ok || response.StatusCode != http.StatusInternalServerError {
-			return nil, err
-		}
-	}
-	took := time.Since(b.began)
-	used, err := b.usage()
-	return []measured{
-		{figure{"s from the start until the last schema is served", lowerIsBetter}, took.Seconds()},
-		{figure{"broker CPU s", lowerIsBetter}, used.CPU.Seconds()},
-		{anonymousMemory, float64(used.RSSAnon) / (1 << 20)},
-	}, err
-}
-
-// lookUpSchemas makes half of load.records lookups. Each connection waits for a response before its next request.
-func lookUpSchemas(ctx context.Context, l load, b *broker, registry *sr.Client) ([]measured, error) {
-	if err := storeSchemas(ctx, b.addr, lookedUpSchemas); err != nil {
-		return nil, err
-	}
-	if _, err := registry.SchemaByID(ctx, lookedUpSchemas); err != nil {
-		return nil, err
-	}
-	each := max(1, l.records/2/lookupConnections)
-	c, err := b.costOf(func() error {
-		errs := make([]error, lookupConnections)
-		var running sync.WaitGroup
-		for i := range errs {
-			running.Go(func() { errs[i] = lookUp(ctx, b.addr, each) })
-		}
-		running.Wait()
-		return errors.Join(errs...)
-	})
-	n := float64(each * lookupConnections)
-	return []measured{{figure{"lookups/s", higherIsBetter}, c.perSecond(n)}, {cpuPerReq, c.perMillion(n)}}, err
-}
-
-// lookUp speaks HTTP itself, because net/http's client would take more CPU than the broker.
-func lookUp(ctx context.Context, addr string, n int) error {
-	w, err := dial(ctx, addr)
-	if err != nil {
-		return err
-	}
-	defer w.Close()
-	for i := range n {
-		w.out = fmt.Appendf(w.out[:0], "GET /schemas/ids/%d HTTP/1.1\r\nHost: %s\r\nAccept: application/vnd.schemaregistry.v1+json\r\n\r\n", i%lookedUpSchemas+1, addr)
-		if _, err := w.conn.Write(w.out); err != nil {
-			return err
-		}
-		if err := skipResponse(w.reader); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// skipResponse reads a response with the status 200 and a Content-Length.
-func skipResponse(r *bufio.Reader) error {
-	line, err := r.ReadSlice('\n')
-	if err == nil && !bytes.HasPrefix(line, []byte("HTTP/1.1 200 ")) {
-		return fmt.Errorf("the registry answers %q", line)
-	}
-	length := 0
-	for err == nil && len(line) > len("\r\n") {
-		line, err = r.ReadSlice('\n')
-		if number, ok := bytes.CutPrefix(line, []byte("Content-Length: ")); ok && err == nil {
-			length, err = strconv.Atoi(string(bytes.TrimSpace(number)))
-		}
-	}
-	if err == nil && length == 0 {
-		err = errors.New("the response has no Content-Length")
-	}
-	if err == nil {
-		_, err = r.Discard(length)
-	}
-	return err
 }
 
 // purchases are the records of a shop in one format.
@@ -214,10 +91,7 @@ func (p purchases) validate(ctx context.Context, l load, b *broker, registry *sr
 	cpu := make([]float64, len(topics))
 	for round := range 1 + validationRounds { // the first one warms up
 		for i, topic := range topics {
-			c, err := b.costOf(func() error {
-				_, err := defaultLoad.pumpOne(w, topic, batch, requests)
-				return err
-			})
+			c, err := b.costOf(func() error { return defaultLoad.requests(w, topic, batch).pump(requests) })
 			if err != nil {
 				return nil, err
 			}
@@ -227,11 +101,8 @@ func (p purchases) validate(ctx context.Context, l load, b *broker, registry *sr
 		}
 	}
 	return []measured{
-		{figure{"CPU with the check of the payload, % of that without a check", lowerIsBetter}, 100 * cpu[2] / cpu[0]},
-		{figure{"CPU with the check of the id, % of that without a check", lowerIsBetter}, 100 * cpu[1] / cpu[0]},
-		{figure{"CPU s/GiB without a check", lowerIsBetter}, cpu[0]},
-		{figure{"CPU s/GiB with the check of the id", lowerIsBetter}, cpu[1]},
-		{figure{"CPU s/GiB with the check of the payload", lowerIsBetter}, cpu[2]},
+		{figure{"CPU with the check of the id", "× that without", lowerIsBetter}, cpu[1] / cpu[0]},
+		{figure{"CPU with the check of the payload", "× that without", lowerIsBetter}, cpu[2] / cpu[0]},
 	}, nil
 }
 

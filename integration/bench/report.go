@@ -2,10 +2,10 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -35,106 +35,112 @@ func (o options) write(r results) (err error) {
 	if o.report != "" {
 		err = errors.Join(
 			os.WriteFile(o.beside(".csv"), []byte(r.csv()), 0o644),
-			os.WriteFile(o.beside(".svg"), []byte(r.chart(chapters)), 0o644),
-			writeSection(o.report, r.page(chapters)))
+			os.WriteFile(o.beside(".svg"), []byte(r.chart(chapters())), 0o644),
+			writeSection(o.report, r.page(chapters(), filepath.Base(o.beside(".svg")))))
 	}
 	if o.readme != "" {
-		err = errors.Join(err, writeSection(o.readme, r.readme(chapters)))
+		err = errors.Join(err, writeSection(o.readme, r.readme(rows())))
 	}
 	return err
 }
 
 // page returns the section of docs/reference/performance.md.
-func (r results) page(list []chapter) string {
-	var b strings.Builder
-	writeHead(&b, []string{"", blumfeld, r.kafkaName(), "ratio (range)", "Blumfeld is"})
-	for _, c := range list {
-		writeRow(&b, []string{"**" + c.title + "**", "", "", "", ""})
-		for _, h := range c.highlights {
-			e := r.find(h)
-			writeRow(&b, []string{h.name, h.withUnit(e.ours), h.withUnit(e.theirs), e.ratio.String(), e.verdict()})
-		}
-	}
-	return b.String() + "\nMeasured on " + r.machine + ".\n"
+func (r results) page(list []chapter, chart string) string {
+	return fmt.Sprintf("%s %s\n\n![The factor by which Blumfeld is behind or ahead, for each line of the tables](%s)\n%s", r.tally(), r.where(), chart, r.tables(list))
 }
 
 // readme returns the section of README.
-func (r results) readme(list []chapter) string {
+func (r results) readme(all []row) string {
 	var b strings.Builder
-	writeHead(&b, []string{"", blumfeld, r.kafkaName(), "Blumfeld is"})
-	for _, c := range list {
-		for _, h := range c.highlights {
-			if e := r.find(h); h.headline {
-				writeRow(&b, []string{h.name, h.withUnit(e.ours), h.withUnit(e.theirs), e.verdict()})
-			}
+	writeHead(&b, []string{"", blumfeld, r.kafka, "Blumfeld is"})
+	for _, x := range all {
+		if mine := r.of(x); x.headline && len(mine) > 0 {
+			e := mine[0]
+			writeRow(&b, []string{e.label(), e.withUnit(e.ours), e.withUnit(e.theirs), e.remark()})
 		}
 	}
-	return b.String() + "\nMeasured on " + r.machine + ".\n"
+	return b.String() + "\n" + r.tally() + " " + r.where() + "\n"
 }
 
-// details returns all figures of some rows, for the terminal.
-func (r results) details(chosen []row) string {
+func (r results) tally() string {
+	n := make(map[string]int)
+	for _, e := range r.entries {
+		n[e.verdict]++
+	}
+	return fmt.Sprintf("Of all %d comparisons with %s, Blumfeld is ahead in %d and behind in %d, with %d undecided.",
+		n[ahead]+n[behind]+n[undecided], r.kafka, n[ahead], n[behind], n[undecided])
+}
+
+func (r results) where() string {
+	return fmt.Sprintf("Commit `%s` was measured on %s.", r.commit, r.machine)
+}
+
+func (r results) in(c chapter) (list []entry) {
+	for _, x := range c.rows {
+		list = append(list, r.of(x)...)
+	}
+	return list
+}
+
+// tables returns a table for each chapter that has figures. It leaves out the columns that are empty.
+func (r results) tables(list []chapter) string {
 	var b strings.Builder
-	writeHead(&b, []string{"row", "figure", blumfeld, apacheKafka, "ratio (range)", bareLoop, "ratio to bare loop", "Blumfeld is", "measured"})
-	for _, x := range chosen {
-		for i, e := range entriesOf(x, r.entries) {
-			if i > 0 {
-				e.row, e.measured = "", ""
+	for _, c := range list {
+		lines := [][]string{{"load", "figure", blumfeld, r.kafka, "floor", "ratio (interval)", "runs", "Blumfeld is"}}
+		last := ""
+		for _, e := range r.in(c) {
+			line := []string{e.row, e.name, e.withUnit(e.ours), e.withUnit(e.theirs), e.withUnit(e.floor), e.interval(), e.pairs, e.remark()}
+			if e.row == last {
+				line[0] = ""
 			}
-			writeRow(&b, []string{e.row, e.figure, readable(e.ours), readable(e.theirs), e.ratio.String(), readable(e.bare), e.toBare.String(), e.verdict(), e.measured})
+			lines, last = append(lines, line), e.row
+		}
+		if len(lines) == 1 {
+			continue
+		}
+		for column := len(lines[0]) - 1; column >= 0; column-- {
+			if !slices.ContainsFunc(lines[1:], func(line []string) bool { return line[column] != "" }) {
+				for i := range lines {
+					lines[i] = slices.Delete(lines[i], column, column+1)
+				}
+			}
+		}
+		b.WriteString("\n## " + c.title + "\n\n")
+		writeHead(&b, lines[0])
+		for _, line := range lines[1:] {
+			writeRow(&b, line)
 		}
 	}
 	return b.String()
 }
 
-// kafkaName names all versions of Apache Kafka, because a run of some rows can add another one.
-func (r results) kafkaName() string {
-	var versions []string
-	for _, e := range r.entries {
-		if e.theirs != "" && !slices.Contains(versions, e.kafka) {
-			versions = append(versions, e.kafka)
-		}
+// label names a figure where it has no column of its own.
+func (e entry) label() string {
+	if e.figure == duration || e.figure == speed(e.unit) || e.name == "" {
+		return e.row
 	}
-	return strings.TrimSpace(apacheKafka + " " + strings.Join(versions, " and "))
+	return e.row + ": " + e.name
 }
 
-func (h highlight) withUnit(number string) string {
+func (e entry) withUnit(number string) string {
 	if number == "" {
-		return none
+		return ""
 	}
-	return readable(number) + " " + h.unit
+	return strings.TrimSpace(readable(number) + " " + e.unit)
 }
 
-// lead returns the entry's ratios as factors that are above 1 if Blumfeld is ahead.
-func (e entry) lead() (median, low, high float64) {
-	factor := func(ratio string) float64 {
-		v, _ := strconv.ParseFloat(ratio, 64) // parseResults has checked it
-		if e.better == lowerIsBetter {
-			return 1 / v
-		}
-		return v
+func (e entry) interval() string {
+	if e.ratio == "" {
+		return ""
 	}
-	a, b := factor(e.ratio.low), factor(e.ratio.high)
-	return factor(e.ratio.median), min(a, b), max(a, b)
+	return fmt.Sprintf("%s (%s–%s)", readable(e.ratio), readable(e.low), readable(e.high))
 }
 
-// leastLead is the factor below which a difference counts as the machine's noise.
-const leastLead = 1.1
-
-// verdict says in a word how Blumfeld compares, or gives the note that forbids a comparison. In doubt it favours Kafka: "ahead" needs
-// every pair, and "behind" only the median.
-func (e entry) verdict() string {
-	switch median, low, _ := e.lead(); {
-	case e.note != "":
-		return e.note
-	case e.ratio.median == "":
-		return none
-	case median >= leastLead && low > 1:
-		return "ahead"
-	case median <= 1/leastLead:
-		return "behind"
+func (e entry) remark() string {
+	if e.verdict != "" && e.note != "" {
+		return e.verdict + " (" + e.note + ")"
 	}
-	return "level"
+	return e.verdict + e.note
 }
 
 func writeRow(b *strings.Builder, cells []string) {

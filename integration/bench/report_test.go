@@ -4,33 +4,36 @@ import (
 	"encoding/xml"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
 func TestTables(t *testing.T) {
-	list := []chapter{{"All", []highlight{
-		{name: "processor", unit: "s", row: "produce", figure: testCost.name, headline: true},
-		{name: "only Kafka", unit: "s", row: "consume", figure: testCost.name},
-		{name: "not measured", unit: "ms", row: "produce", figure: p99.name},
-	}}}
-	newer := outcome{row: "start", samples: []sample{{apacheKafka, measured{testCost, 1}}}}
+	r := testResults()
+	const tally = "Of all 2 comparisons with Kafka 4, Blumfeld is ahead in 1 and behind in 0, with 1 undecided. Commit `abc` was measured on a machine."
 	for _, c := range []struct{ got, want string }{
-		{testResults().page(list), `|  | Blumfeld | Apache Kafka 4.3.1 | ratio (range) | Blumfeld is |
-|---|---|---|---|---|
-| **All** |  |  |  |  |
-| processor | 2 s | 4 s | 0.500 (0.250–0.750) | ahead |
-| only Kafka | – | 1,234 s | – | not supported by Blumfeld |
-| not measured | – | – | – | – |
+		{r.tables([]chapter{{"first", "Both", testRows[:2]}, {"second", "Alone", testRows[2:3]}, {"third", "Empty", testRows[3:]}}), `
+## Both
 
-Measured on a machine.
-`},
-		{testResults().merge(testRows, newer.entries("today", "4.4.0")).readme(list), `|  | Blumfeld | Apache Kafka 4.3.1 and 4.4.0 | Blumfeld is |
+| load | figure | Blumfeld | Kafka 4 | floor | ratio (interval) | runs | Blumfeld is |
+|---|---|---|---|---|---|---|---|
+| produce | speed | 2,000 MB/s | 2,000 MB/s |  | 1 (0.019–53.1) | 3 | undecided |
+|  | CPU | 2 s/GiB | 8 s/GiB | 1 s/GiB | 0.250 (0.250–0.250) | 3 | ahead |
+| consume |  |  |  |  |  |  | failed: it / broke here |
+
+## Alone
+
+| load | figure | Blumfeld | runs |
 |---|---|---|---|
-| processor | 2 s | 4 s | ahead |
-
-Measured on a machine.
+| join | time | 1 ms | 1 |
 `},
+		{r.readme(testRows), `|  | Blumfeld | Kafka 4 | Blumfeld is |
+|---|---|---|---|
+| produce | 2,000 MB/s | 2,000 MB/s | undecided |
+
+` + tally + "\n"},
 	} {
 		if c.got != c.want {
 			t.Errorf("got:\n%s\nwant:\n%s", c.got, c.want)
@@ -49,16 +52,13 @@ func TestChart(t *testing.T) {
 		entry
 		want []bar
 	}{
-		"more speed":    {entry{better: higherIsBetter, ratio: spread{"10", "9", "11"}}, []bar{{"ahead", chartLevel, chartDecade}}},
-		"less time":     {entry{better: lowerIsBetter, ratio: spread{"0.1", "0.1", "0.2"}}, []bar{{"ahead", chartLevel, chartDecade}}},
-		"one pair lost": {entry{better: lowerIsBetter, ratio: spread{"0.1", "0.1", "1.2"}}, []bar{{"level", chartLevel, chartDecade}}},
-		"a lead < 10 %": {entry{better: higherIsBetter, ratio: spread{"1.06", "1.06", "1.19"}}, []bar{{"level", chartLevel, 4}}},
-		"one pair won":  {entry{better: lowerIsBetter, ratio: spread{"2", "0.9", "3"}}, []bar{{"behind", chartLevel - 48, 48}}},
-		"rounded to 0":  {entry{better: lowerIsBetter, ratio: spread{"0.000", "0.000", "0.000"}}, []bar{{"ahead", chartLevel, 368}}},
-		"not fair":      {entry{better: higherIsBetter, ratio: spread{"10", "9", "11"}, note: markNote}, nil},
-		"only Blumfeld": {entry{better: higherIsBetter, ours: "1"}, nil},
+		"more speed":    {entry{figure: throughput, ratio: "10", verdict: ahead}, []bar{{ahead, chartLevel, chartDecade}}},
+		"less time":     {entry{figure: duration, ratio: "0.1", verdict: ahead}, []bar{{ahead, chartLevel, chartDecade}}},
+		"more time":     {entry{figure: duration, ratio: "2", verdict: behind}, []bar{{behind, chartLevel - 48, 48}}},
+		"rounded to 0":  {entry{figure: duration, ratio: "0.000", verdict: ahead}, []bar{{ahead, chartLevel, 368}}},
+		"only Blumfeld": {entry{figure: throughput, ours: "1"}, nil},
 	} {
-		bars, _ := results{entries: []entry{c.entry}}.bars([]chapter{{"All", []highlight{{name: name}}}})
+		bars, _ := results{entries: []entry{c.entry}}.bars([]chapter{{"all", "All", []row{{}}}})
 		var got struct {
 			Bars []bar `xml:"rect"`
 		}
@@ -94,25 +94,31 @@ func TestFilesAgree(t *testing.T) {
 	}
 }
 
-// Each highlight has a figure, and the selection hides no row in which Blumfeld is behind.
-func TestHighlights(t *testing.T) {
+// The page has all rows, each figure of CPU time has its floor, and the text beside the tables stays short.
+func TestPublishedPage(t *testing.T) {
 	r, err := readResults("../../docs/reference/performance.csv")
 	if err != nil {
 		t.Fatal(err)
 	}
-	admitted := make(map[string]bool)
-	for _, c := range chapters {
-		for _, h := range c.highlights {
-			if e := r.find(h); e.ours == "" {
-				t.Errorf("the CSV file has no figure %q of the row %q", h.figure, h.row)
-			} else if e.verdict() != "ahead" {
-				admitted[h.row] = true
-			}
+	for _, x := range rows() {
+		if mine := r.of(x); len(mine) == 0 || mine[0].ours == "" {
+			t.Errorf("the row %q has no figure; run make bench", x.name)
 		}
 	}
 	for _, e := range r.entries {
-		if e.verdict() == "behind" && !admitted[e.row] {
-			t.Errorf("Blumfeld is behind in %q of the row %q: add it to highlights.go", e.figure, e.row)
+		if e.name == cpuName && e.floor == "" {
+			t.Errorf("the row %q has no floor", e.row)
 		}
+	}
+	page, err := os.ReadFile("../../docs/reference/performance.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, _, after, err := cutSection(string(page))
+	if err != nil || strings.Contains(before+after, "\n|") {
+		t.Errorf("the page has a table that the bench has not written; error: %v", err)
+	}
+	if words := len(strings.Fields(regexp.MustCompile(`(?m)^\|.*`).ReplaceAllString(string(page), ""))); words > 1200 {
+		t.Errorf("the page has %d words beside its tables, want at most 1,200", words)
 	}
 }

@@ -8,8 +8,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -18,26 +16,19 @@ import (
 
 const resetTopics = 20
 
-func resetRows() []row {
-	name := fmt.Sprintf("reset with %d topics, ", resetTopics)
-	return []row{
-		{set: "reset", own: true, noWarmUp: true, once: true, name: name + "--temporary", run: func(ctx context.Context, _ load, b *broker) ([]measured, error) {
-			return timeResets(ctx, b.binary, "--temporary")
-		}},
-		{set: "reset", own: true, noWarmUp: true, once: true, name: name + "--faults on a disk", run: func(ctx context.Context, _ load, b *broker) ([]measured, error) {
-			return timeResets(ctx, b.binary, "--faults", "--listeners=PLAINTEXT://127.0.0.1:0", "--log-dirs="+filepath.Join(b.dir, "reset"))
-		}},
-	}
+func resetRow() row {
+	return row{setup: onProgram, noWarmUp: true, name: "reset a broker with --temporary and 20 topics", run: timeReset}
 }
 
-// timeResets gives each topic a record and a committed offset before each reset.
-func timeResets(ctx context.Context, binary string, args ...string) ([]measured, error) {
+// timeReset gives each topic a record and a committed offset before the reset.
+func timeReset(ctx context.Context, _ load, b *broker) ([]measured, error) {
 	var topics []string
+	args := []string{"--temporary"}
 	for i := range resetTopics {
 		topics = append(topics, fmt.Sprint("bench-", i))
 		args = append(args, "--topic="+topics[i])
 	}
-	cmd := exec.Command(binary, args...)
+	cmd := exec.Command(b.binary, args...)
 	out, err := cmd.StdoutPipe()
 	if err = errors.Join(err, cmd.Start()); err != nil {
 		return nil, err
@@ -48,23 +39,19 @@ func timeResets(ctx context.Context, binary string, args ...string) ([]measured,
 	if _, err := fmt.Fscanf(bufio.NewReader(out), "Blumfeld serves on %s", &addr); err != nil {
 		return nil, fmt.Errorf("the broker did not start: %w", err)
 	}
-	var times []float64
-	for range 15 {
-		request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+"/reset", nil)
-		if err = errors.Join(err, useTopics(ctx, addr, topics)); err != nil {
-			return nil, err
-		}
-		began := time.Now()
-		response, err := http.DefaultClient.Do(request)
-		if err != nil {
-			return nil, err
-		}
-		if response.Body.Close(); response.StatusCode != http.StatusOK {
-			return nil, errors.New("reset: " + response.Status)
-		}
-		times = append(times, ms(time.Since(began)))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+"/reset", nil)
+	if err = errors.Join(err, useTopics(ctx, addr, topics)); err != nil {
+		return nil, err
 	}
-	return []measured{{figure{"ms, median", lowerIsBetter}, median(times)}, {figure{"ms, longest", lowerIsBetter}, slices.Max(times)}}, nil
+	began := time.Now()
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	if response.Body.Close(); response.StatusCode != http.StatusOK {
+		return nil, errors.New("reset: " + response.Status)
+	}
+	return []measured{{duration, ms(time.Since(began))}}, useTopics(ctx, addr, topics)
 }
 
 // useTopics also checks that the topics were empty.

@@ -13,28 +13,49 @@ import (
 
 // results are the contents of docs/reference/performance.csv. The tables and the chart are drawn from nothing else.
 type results struct {
-	machine string  // the machine that measured all entries of the bench
-	run     string  // describes the last run of all rows, if there was one
+	origin
+	minutes string  // that the last run took
 	entries []entry // the entries of a row are adjacent
 }
 
-// The first two lines after the head hold results.machine and results.run, because CSV has no comments.
-const aboutSet, machineRow, runRow = "about", "machine", "last run of all rows"
+// origin is what all figures of a file have in common.
+type origin struct{ machine, commit, kafka string }
 
-var columns = []string{"set", "row", "figure", "better", "blumfeld", "kafka", "ratio", "ratio_min", "ratio_max",
-	"bare_loop", "bare_ratio", "bare_ratio_min", "bare_ratio_max", "note", "measured", "kafka_version", "method"}
+// entry is one line of the CSV file: a figure of a row, or only a note if the row has failed. Its numbers are texts, so that they
+// keep their digits. A missing one is empty.
+type entry struct {
+	set, row string
+	figure
+	ours, theirs, floor string // geometric means
+	ratio, low, high    string // ours divided by theirs, and its interval
+	pairs               string
+	verdict, note       string
+}
+
+// aboutSet has the first lines after the head, because CSV has no comments.
+const aboutSet = "about"
+
+var columns = []string{"set", "row", "figure", "unit", "better", "blumfeld", "kafka", "floor", "ratio", "ratio_low", "ratio_high", "pairs", "verdict", "note"}
 
 // cells returns the fields of an entry in the order of the columns.
 func (e *entry) cells() []*string {
-	return slices.Concat([]*string{&e.set, &e.row, &e.figure, (*string)(&e.better)}, e.numbers(), []*string{&e.note, &e.measured, &e.kafka, &e.method})
+	return slices.Concat([]*string{&e.set, &e.row, &e.name, &e.unit, (*string)(&e.direction)}, e.numbers(), []*string{&e.verdict, &e.note})
 }
 
 func (e *entry) numbers() []*string {
-	return []*string{&e.ours, &e.theirs, &e.ratio.median, &e.ratio.low, &e.ratio.high, &e.bare, &e.toBare.median, &e.toBare.low, &e.toBare.high}
+	return []*string{&e.ours, &e.theirs, &e.floor, &e.ratio, &e.low, &e.high, &e.pairs}
+}
+
+func (r *results) about() map[string]*string {
+	return map[string]*string{"machine": &r.machine, "commit": &r.commit, "kafka": &r.kafka, "minutes": &r.minutes}
 }
 
 func (r results) csv() string {
-	about := []entry{{set: aboutSet, row: machineRow, note: r.machine}, {set: aboutSet, row: runRow, note: r.run}}
+	var about []entry
+	for name, value := range r.about() {
+		about = append(about, entry{set: aboutSet, row: name, note: *value})
+	}
+	slices.SortFunc(about, func(a, b entry) int { return strings.Compare(a.row, b.row) })
 	lines := [][]string{columns}
 	for _, e := range slices.Concat(about, r.entries) {
 		var line []string
@@ -67,12 +88,9 @@ func parseResults(text string) (r results, err error) {
 				return results{}, fmt.Errorf("row %q: %q is not a number", e.row, *n)
 			}
 		}
-		switch {
-		case e.set == aboutSet && e.row == machineRow:
-			r.machine = e.note
-		case e.set == aboutSet && e.row == runRow:
-			r.run = e.note
-		default:
+		if value := r.about()[e.row]; e.set == aboutSet && value != nil {
+			*value = e.note
+		} else {
 			r.entries = append(r.entries, e)
 		}
 	}
@@ -94,50 +112,21 @@ func readResults(file string) (results, error) {
 	return r, nil
 }
 
-// entriesOf returns the entries that the bench has measured for a row.
-func entriesOf(x row, entries []entry) []entry {
-	return slices.DeleteFunc(slices.Clone(entries), func(e entry) bool { return e.row != x.name || e.method != "" })
+// of returns the entries of a row.
+func (r results) of(x row) []entry {
+	return slices.DeleteFunc(slices.Clone(r.entries), func(e entry) bool { return e.row != x.name })
 }
 
-// foreign returns the entries that another command has measured. The bench keeps them as they are.
-func (r results) foreign() []entry {
-	return slices.DeleteFunc(slices.Clone(r.entries), func(e entry) bool { return e.method == "" })
-}
-
-// on returns the results to which a run on this machine adds its own. Only a run of all rows may replace those of another machine.
-func (r results) on(machine string, allRows bool) (results, error) {
-	switch foreign := r.foreign(); {
-	case r.machine == machine:
-		return r, nil
-	case allRows || len(foreign) == len(r.entries):
-		return results{machine: machine, entries: foreign}, nil
-	}
-	return results{}, fmt.Errorf("the figures are from another machine: measure all rows again\n- %s\n- %s", r.machine, machine)
-}
-
-// merge replaces the entries of the rows that were measured again. It sorts all entries by row, and drops the entries of
-// rows that no longer exist.
-func (r results) merge(all []row, fresh []entry) results {
+// with replaces the entries of one row. It sorts all entries by row, and drops those of rows that no longer exist.
+func (r results) with(all []row, o outcome) results {
 	var merged []entry
 	for _, x := range all {
-		mine := entriesOf(x, fresh)
-		if len(mine) == 0 {
-			mine = entriesOf(x, r.entries)
-		}
-		for _, e := range mine {
-			e.set = x.set
-			merged = append(merged, e)
+		if x.name == o.row.name {
+			merged = append(merged, o.entries()...)
+		} else {
+			merged = append(merged, r.of(x)...)
 		}
 	}
-	r.entries = append(merged, r.foreign()...)
+	r.entries = merged
 	return r
-}
-
-// find returns the entry of a highlight, which is empty if the figure is missing.
-func (r results) find(h highlight) entry {
-	i := slices.IndexFunc(r.entries, func(e entry) bool { return e.row == h.row && e.figure == h.figure })
-	if i < 0 {
-		return entry{}
-	}
-	return r.entries[i]
 }

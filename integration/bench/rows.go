@@ -10,71 +10,69 @@ import (
 
 // load holds the settings that all rows share.
 type load struct {
-	pairs      int
-	records    int           // number of records in rows with Kafka's tools; the value of each record has recordBytes
-	bytes      int           // bytes of values in the other produce and fetch rows
-	balanced   int           // bytes that move to a new broker
-	sustained  time.Duration // length of the row with a steady 40 MB/s
-	partitions int           // number of idle partitions
-	recovered  int           // number of partitions that come back from the bucket
-	warmUp     time.Duration // limit of the warm-up of one broker for one row
-	kafka      string        // path of the launcher of Kafka's tools
+	bytes     int           // of values, in a run at top speed
+	sustained time.Duration // length of a run with a steady 40 MB/s
+	kafka     string        // path of the launcher of Kafka's tools
 }
 
-// row is one comparison of the brokers. The tables have a row for it. Its work runs on both brokers alternately. One run on each
-// broker is a pair. Each run returns some figures.
+// rowWork is one run on one broker. It returns soon after ctx ends. It deletes its topics, except broker.keptTopic, which the next run of
+// the row uses again.
+type rowWork = func(context.Context, load, *broker) ([]measured, error)
+
+// row is one load. It runs on both brokers in turn, and one run on each is a pair.
 type row struct {
-	set  string // name of a set of rows, for the flag -rows
-	name string // unique name in the table
-	// run does the work once. It returns soon after ctx ends. It deletes its topics, except broker.keptTopic, which the next run of
-	// the row uses again. If `run` returns errUnsupported, the table says that the broker does not support the row.
-	run func(ctx context.Context, l load, b *broker) ([]measured, error)
-	// noWarmUp: the row has no warm-up. A warm-up would change the measured state, for example the memory, or it would have no effect on the figures.
+	set   string // its chapter
+	name  string // unique, and clear to a newcomer
+	setup setupKind
+	run   rowWork
+	// headline: README has its first figure, and promises that the client has its defaults.
+	headline bool
+	// noWarmUp: a warm-up would change the measured state, or timeouts decide the figures.
 	noWarmUp bool
-	// onBareLoop: the row also runs on the bare loop. This is a minimal server that shows the highest possible speed (bare.go).
-	onBareLoop bool
-	// once: the row has one pair, because more pairs would give the same figures.
-	once bool
+	// floor: the row measures CPU time, so it also runs on the bare loop.
+	floor bool
 	// fills: the row writes about load.bytes, and the machine must have free memory for them.
 	fills bool
 	// together: the row runs on all brokers at the same time, because it hardly loads the machine.
 	together bool
-	// cluster: the row runs on clusters of three brokers.
-	cluster bool
-	// distant: the brokers of these clusters are far from each other.
-	distant bool
-	// secure: the row runs on brokers with TLS, SASL and an authorizer.
-	secure bool
-	// own: the row has no Kafka side. It gets only the program and a directory, and starts its own brokers.
-	own bool
-	// kafkaOnce: Kafka runs only in the first pair. It needs minutes, and its timeouts decide its figures.
-	kafkaOnce bool
-	// final: the row leaves its brokers dead.
-	final bool
-	// python: the row needs the Python clients.
-	python bool
-	// older: the row also runs on the older Blumfeld, if there is one. The command line sets this.
-	older bool
-	// limit is the maximum time for all pairs of the row. If it is 0, rowLimit of the runner applies.
-	limit time.Duration
+	// slow: a pair takes many seconds, so the row may end after leastPairs.
+	slow bool
+	// once: a row without Kafka that takes too long for more than one run.
+	once bool
 }
 
-type measured struct {
-	figure
-	value float64
+// chapter is a set of rows, and a table on the page.
+type chapter struct {
+	set, title string
+	rows       []row
 }
 
-// rows returns all rows in the order in which they run. The order matters: idleRow needs brokers that have just started,
-// and a memory row measures the effect of the rows before it.
-func rows() []row {
-	return slices.Concat(
-		[]row{startUpRow(0), idleRow(), startUpRow(1000)},
-		produceRows(),
-		[]row{memoryRow("produce", "the produce rows")},
-		fetchRows(), latencyRows(), clientRows(), codecRows(), flushRows(), toolRows(), connectionRows(), groupRows(), consumerRows(), shareRows(), transactionRows(), topicRows(), []row{commandRow(), searchRow()},
-		[]row{memoryRow("memory", "all rows")},
-		secureRows(), []row{connectionMemoryRow()}, doctorRows(), resetRows(), tierRows(), joinRows(), registryRows(), mirrorRows(), clusterRows(), []row{distantRow()},
-	)
+// chapters returns all rows in the order of the page. The rows of one set-up also run in this order.
+func chapters() []chapter {
+	return []chapter{
+		{"start", "Start and idle", []row{startUpRow(), idleRow(), partitionsStartRow()}},
+		{"clients", "Clients with their defaults, at top speed", slices.Concat(clientRows(), toolRows())},
+		{"speed", "Top speed with a light client", slices.Concat(produceRows(), fetchRows(), secureRows(), []row{flushRow(), commitRow(), shareRow(), transactionRow(), topicRow()})},
+		{"ordinary", "An ordinary load: 30 MB/s of JSON", codecRows()},
+		{"latency", "Latency at the same load", slices.Concat(latencyRows(), produceLatencyRows(), []row{besideDiskRow()}, connectionRows(), []row{heartbeatRow()}, transactionLatencyRows())}, // after "speed", which warms up the same code
+		{"groups", "Rebalances", []row{classicJoinRow(), consumerJoinRow()}},
+		{"cluster", "Three brokers", clusterRows()},
+		{"mirror", "A mirror against MirrorMaker 2", []row{mirrorRow()}},
+		{"spring", "Spring", springRows()},
+		{"tier", "Tiered storage", tierRows()},
+		{"partitions", "Many partitions", partitionRows()},
+		{"costs", "Other costs", slices.Concat([]row{connectionMemoryRow(), resetRow()}, registryRows(), joinRows())},
+	}
+}
+
+func rows() (list []row) {
+	for _, c := range chapters() {
+		for _, r := range c.rows {
+			r.set = c.set
+			list = append(list, r)
+		}
+	}
+	return list
 }
 
 // choose returns the rows that a comma-separated list selects. Each word in the list is the name of a set or a part of

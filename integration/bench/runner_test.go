@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -11,74 +10,54 @@ import (
 	"time"
 )
 
-// testRunner returns a runner with three fake brokers. Each broker has the process id of this test. When the runner
-// restarts a broker, the broker adds its name to `restarts`.
-func testRunner(restarts *[]string) *runner {
-	r := newRunner(nil, load{pairs: 3, warmUp: 10 * time.Second})
-	r.logf = func(string, ...any) {}
-	for _, name := range []string{blumfeld, olderBlumfeld, apacheKafka, bareLoop} {
-		b := &broker{name: name, addr: "127.0.0.1:1", pid: os.Getpid()}
-		b.stop = func(context.Context) error { return nil }
-		b.start = func(context.Context) error {
-			*restarts = append(*restarts, name)
-			return nil
-		}
-		r.brokers = append(r.brokers, b)
+// testRunner returns a runner with three fake brokers. They have no address, so the runner never restarts them.
+func testRunner() *runner {
+	r := newRunner(nil, load{}, effort{pairs: 4, time: 22 * time.Second, warmUp: 10 * time.Second})
+	r.logf, r.idleLimit, r.cpuTime = func(string, ...any) {}, 0, func(...*broker) time.Duration { return 0 }
+	for _, name := range []string{blumfeld, apacheKafka, bareLoop} {
+		r.brokers = append(r.brokers, &broker{name: name})
 	}
-	r.idleLimit = 0
 	return r
 }
 
-// Each case lists the runs of one row: first the warm-ups, then the pairs. A run has the letter of its broker: B for
-// Blumfeld, o for the older one, K for Apache Kafka, l for the bare loop. The figures of the warm-ups are dropped.
+// Each case lists the runs of one row: first the warm-ups, then the pairs. A run takes 2 s, and has the letter of its broker: B for
+// Blumfeld, K for Apache Kafka, l for the bare loop.
 func TestRunnerTurns(t *testing.T) {
-	initial := map[string]string{blumfeld: "B", olderBlumfeld: "o", apacheKafka: "K", bareLoop: "l"}
+	initial := map[string]string{blumfeld: "B", apacheKafka: "K", bareLoop: "l"}
 	for _, c := range []struct {
 		name   string
 		row    row
-		costs  []float64 // CPU time of Apache Kafka's runs; the runs of the other brokers cost 1
+		costs  []float64 // of Apache Kafka's runs, and the last one repeats; the runs of the other brokers cost 1
 		want   string
-		marked bool
+		remark string
 	}{
-		{"warm-up until the cost is level", row{}, []float64{10, 5, 4, 3.9}, "BBB KKKKK BKBKBK", false},
-		{"never level", row{}, []float64{9, 8, 7, 6, 5}, "BBB KKKKK BKBKBK", true},
-		{"with the bare loop", row{onBareLoop: true}, nil, "BBB KKK lll BKlBKlBKl", false},
-		{"with the older Blumfeld", row{noWarmUp: true, older: true}, nil, "BoKBoKBoK", false},
-		{"no warm-up", row{noWarmUp: true}, nil, "BKBKBK", false},
-		{"once", row{noWarmUp: true, once: true}, nil, "BK", false},
-		{"Kafka once", row{noWarmUp: true, kafkaOnce: true}, nil, "BKBB", false},
+		{"warm-up until the cost is level", row{}, []float64{10, 5, 4, 3.9}, "B KKKKK BKKBBKKB", "ahead"},
+		{"never level", row{}, []float64{9, 8, 7, 6, 5}, "B KKKKK BKKBBKKB", "ahead (Apache Kafka not level after the warm-up)"},
+		{"with the bare loop", row{floor: true}, []float64{2}, "B KKKK l BKllKBBKllKB", "ahead"},
+		{"behind", row{noWarmUp: true}, []float64{0.5}, "BKKBBKKB", "behind"},
+		{"slow", row{noWarmUp: true, slow: true}, []float64{2}, "BKKBBK", "ahead"},
+		{"more pairs until it is decided", row{noWarmUp: true}, []float64{1.5, 3, 2}, "BKKBBKKBBK", "ahead"},
+		{"until its time is over", row{noWarmUp: true}, []float64{0.5, 2, 1}, "BKKBBKKBBKKB", "undecided"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var order []string
-			warm := map[string]int{}
-			x := c.row
-			x.name = c.name
+			order, x := "", c.row
 			x.run = func(ctx context.Context, _ load, b *broker) ([]measured, error) {
-				order = append(order, initial[b.name])
-				n := warm[b.name]
-				warm[b.name]++
 				cost := 1.0
-				if b.name == apacheKafka && len(c.costs) > 0 {
-					cost = c.costs[min(n, len(c.costs)-1)]
+				if b.name == apacheKafka {
+					cost = c.costs[min(strings.Count(order, "K"), len(c.costs)-1)]
 				}
-				return []measured{{testSpeed, 1}, {testCost, cost}}, sleep(ctx, 2*time.Second)
+				order += initial[b.name]
+				return []measured{{cpuPerGiB, cost}}, sleep(ctx, 2*time.Second)
 			}
-			var restarts []string
-			r := testRunner(&restarts)
-			o := r.row(t.Context(), x)
-			want := strings.ReplaceAll(c.want, " ", "")
-			if got := strings.Join(order, ""); got != want || o.failed != nil {
-				t.Errorf("%s: the runs were %s, want %s; error: %v", c.name, got, want, o.failed)
+			o := testRunner().row(t.Context(), x)
+			if want := strings.ReplaceAll(c.want, " ", ""); order != want || o.failed != nil {
+				t.Errorf("%s: the runs were %s, want %s; error: %v", c.name, order, want, o.failed)
 			}
-			measuredRuns := c.want[strings.LastIndex(c.want, " ")+1:]
-			if got, want := len(o.values(blumfeld, testSpeed)), strings.Count(measuredRuns, "B"); got != want {
-				t.Errorf("%s: the outcome has figures of %d runs, want %d", c.name, got, want)
+			if got, want := len(o.values(cpuPerGiB, blumfeld)), strings.Count(c.want[strings.LastIndex(c.want, " ")+1:], "B"); got != want || o.pairs != want {
+				t.Errorf("%s: the outcome has %d pairs and %d figures, want %d", c.name, o.pairs, got, want)
 			}
-			if first := o.entries("", "")[0].note; (first == markNote+"Apache Kafka, "+notLevel.name) != c.marked {
-				t.Errorf("%s: the first line of the row has %q, want a mark: %v", c.name, first, c.marked)
-			}
-			if lines := o.olderLines(); (lines != "") != x.older {
-				t.Errorf("%s: the comparison with the older Blumfeld is %q", c.name, lines)
+			if got := o.entries()[0].remark(); got != c.remark {
+				t.Errorf("%s: Blumfeld is %q, want %q", c.name, got, c.remark)
 			}
 		})
 	}
@@ -86,90 +65,46 @@ func TestRunnerTurns(t *testing.T) {
 
 // A row with the field "together" runs on both brokers at the same time.
 func TestRunnerTogether(t *testing.T) {
-	var restarts []string
-	r := testRunner(&restarts)
 	arrived := make(chan string)
-	x := row{name: "together", noWarmUp: true, once: true, together: true, run: func(ctx context.Context, _ load, b *broker) ([]measured, error) {
+	x := row{noWarmUp: true, slow: true, together: true, run: func(ctx context.Context, _ load, b *broker) ([]measured, error) {
 		select { // needs both runs: one sends and the other receives
 		case arrived <- b.name:
 		case <-arrived:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
-		return []measured{{testSpeed, 1}}, nil
+		return []measured{{throughput, float64(len(b.name))}}, nil
 	}}
-	if o := r.row(t.Context(), x); o.failed != nil || len(o.samples) != 2 {
-		t.Errorf("the outcome is %+v, want two samples", o)
+	if o := testRunner().row(t.Context(), x); o.failed != nil || len(o.samples) != 2*leastPairs {
+		t.Errorf("the outcome is %+v, want two samples in each pair", o)
 	}
 }
 
-// A row can fail, be unsupported or take too long. Its outcome says so, and the next row still runs. If a row hangs when
-// the time for all rows is over, this row and all later rows fail.
+// A row can fail or take too long. Its outcome says so, and the next row still runs. When the time for all rows is over, there is no further outcome.
 func TestRunnerFailures(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // the limits of this test are short, so a busy machine would exceed them
-		good := func(context.Context, load, *broker) ([]measured, error) { return []measured{{testSpeed, 1}}, nil }
-		on := func(name string, do func(ctx context.Context) error) func(context.Context, load, *broker) ([]measured, error) {
-			return func(ctx context.Context, l load, b *broker) ([]measured, error) {
-				if b.name == name {
-					return nil, do(ctx)
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), rowLimit+time.Hour/6)
+		defer cancel()
+		onKafka := func(name string, do func(ctx context.Context) error) row {
+			return row{name: name, noWarmUp: true, run: func(ctx context.Context, _ load, b *broker) ([]measured, error) {
+				if b.name == apacheKafka {
+					return []measured{{throughput, 1}}, do(ctx)
 				}
-				return good(ctx, l, b)
-			}
+				return []measured{{throughput, 2}}, nil
+			}}
 		}
-		var restarts []string
-		r := testRunner(&restarts)
-		r.rowLimit, r.endLimit = 50*time.Millisecond, 50*time.Millisecond
-		ctx, cancel := context.WithCancelCause(t.Context())
-		hold := make(chan struct{})
-		t.Cleanup(func() { close(hold) })
-		var got []outcome
-		take := func(o outcome) { got = append(got, o) }
-		r.collect(ctx, []row{
-			{name: "fails", noWarmUp: true, onBareLoop: true, run: on(bareLoop, func(context.Context) error { return errors.New("broke") })},
-			{name: "unsupported", noWarmUp: true, run: on(blumfeld, func(context.Context) error { return errUnsupported })},
-			{name: "too long", noWarmUp: true, onBareLoop: true, run: on(bareLoop, func(ctx context.Context) error {
-				<-ctx.Done()
-				return errors.New("a connection was closed")
-			})},
-			{name: "good", noWarmUp: true, run: good},
-		}, take)
-		cancel(errors.New("time is over"))
-		r.collect(ctx, []row{{name: "late", run: good}}, take)
-		hanging, over := context.WithTimeout(t.Context(), 10*time.Millisecond)
-		defer over()
-		r.collect(hanging, []row{{name: "hangs", noWarmUp: true, run: on(blumfeld, func(context.Context) error {
-			<-hold
-			return nil
-		})}, {name: "behind it", run: good}}, take)
-
-		for i, want := range []struct {
-			row, failed string
-			unsupported string
-			samples     int
-			unfinished  bool
-		}{
-			{row: "fails", failed: "bare loop: broke", samples: 2},
-			{row: "unsupported", unsupported: blumfeld, samples: 3},
-			{row: "too long", failed: "bare loop: the row took more than 50ms", samples: 2},
-			{row: "good", samples: 6},
-			{row: "late", failed: "time is over", unfinished: true},
-			{row: "hangs", failed: "this row or an earlier row hangs", unfinished: true},
-			{row: "behind it", failed: "this row or an earlier row hangs", unfinished: true},
-		} {
-			if i >= len(got) {
-				t.Fatalf("got only %d outcomes, want also an outcome for the row %q", len(got), want.row)
-			}
-			o, failed := got[i], ""
-			if o.failed != nil {
-				failed = o.failed.Error()
-			}
-			if o.row != want.row || failed != want.failed || strings.Join(o.unsupported, "") != want.unsupported || len(o.samples) != want.samples ||
-				o.unfinished != want.unfinished {
-				t.Errorf("the outcome is %+v, want %+v", o, want)
-			}
+		hangs := func(ctx context.Context) error {
+			<-ctx.Done()
+			return errors.New("a connection was closed")
 		}
-		if want := []string{bareLoop, bareLoop}; !slices.Equal(restarts, want) {
-			t.Errorf("the runner restarted %v, want %v", restarts, want)
+		good := func(context.Context) error { return nil }
+		var got []string
+		testRunner().all(ctx, []row{
+			onKafka("fails", func(context.Context) error { return errors.New("broke") }), onKafka("too long", hangs), onKafka("good", good),
+			onKafka("interrupted", hangs), onKafka("late", good),
+		}, func(o outcome) { got = append(got, o.row.name+": "+o.entries()[0].remark()) })
+		if want := []string{"fails: failed: Apache Kafka: broke", "too long: failed: Apache Kafka: the row took more than 15m0s", "good: ahead"}; !slices.Equal(got, want) {
+			t.Errorf("the outcomes are %q, want %q", got, want)
 		}
 	})
 }

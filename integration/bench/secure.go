@@ -21,11 +21,8 @@ import (
 	"blumfeld/security/certs"
 )
 
-// An address for `dial` can begin with one of these. The connection then logs in as benchUser.
-const (
-	withTLS  = "SASL_SSL://"
-	withSASL = "SASL_PLAINTEXT://"
-)
+// withTLS can begin an address for `dial`. The connection then logs in as benchUser.
+const withTLS = "SASL_SSL://"
 
 const (
 	benchUser     = "bench"
@@ -33,8 +30,15 @@ const (
 	mechanism     = "SCRAM-SHA-256"
 )
 
-// secureKafka returns a Kafka with two further listeners, and an authorizer.
-func secureKafka(ctx context.Context, work, launcher string) ([]*broker, error) {
+func secureRows() []row {
+	return []row{
+		{name: "produce to 12 partitions over TLS", setup: onSecureBroker, fills: true, run: onlySpeed(defaultLoad.to(12, 12).atTopSpeed)},
+		{name: "fetch from the page cache over TLS", setup: onSecureBroker, fills: true, run: onlySpeed(catchUp)},
+	}
+}
+
+// secureKafka returns a Kafka with a further listener, and an authorizer.
+func secureKafka(ctx context.Context, work, launcher string) (*broker, error) {
 	s, err := newSecurity(work)
 	if err != nil {
 		return nil, err
@@ -46,7 +50,7 @@ func secureKafka(ctx context.Context, work, launcher string) ([]*broker, error) 
 		return nil, err
 	}
 	theirs := s.addTo(n.broker())
-	return []*broker{theirs}, theirs.reset(ctx)
+	return theirs, theirs.reset(ctx)
 }
 
 func secureNode(binary, work string, args ...string) (*broker, error) {
@@ -60,12 +64,12 @@ func secureNode(binary, work string, args ...string) (*broker, error) {
 
 // security has the ports and the key store of one broker.
 type security struct {
-	plainPort, tlsPort, saslPort int
-	keys                         string
+	plainPort, tlsPort int
+	keys               string
 }
 
 func newSecurity(work string) (s security, err error) {
-	for _, port := range []*int{&s.plainPort, &s.tlsPort, &s.saslPort} {
+	for _, port := range []*int{&s.plainPort, &s.tlsPort} {
 		if *port, err = process.FreePort(); err != nil {
 			return s, err
 		}
@@ -87,17 +91,17 @@ func (s security) properties(moreListeners string) []string {
 	const login = ".scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;"
 	return []string{
 		deletionDelay,
-		fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d,%s127.0.0.1:%d,%s127.0.0.1:%d%s", s.plainPort, withTLS, s.tlsPort, withSASL, s.saslPort, moreListeners),
-		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL,SASL_PLAINTEXT:SASL_PLAINTEXT",
+		fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d,%s127.0.0.1:%d%s", s.plainPort, withTLS, s.tlsPort, moreListeners),
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL",
 		"ssl.keystore.type=PEM", "ssl.keystore.location=" + s.keys, "ssl.cipher.suites=TLS_AES_128_GCM_SHA256",
-		"sasl.enabled.mechanisms=" + mechanism, "listener.name.sasl_ssl" + login, "listener.name.sasl_plaintext" + login,
+		"sasl.enabled.mechanisms=" + mechanism, "listener.name.sasl_ssl" + login,
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS", "allow.everyone.if.no.acl.found=true",
 	}
 }
 
 // addTo makes the load of a broker use TLS, and makes its start create the user.
 func (s security) addTo(b *broker) *broker {
-	b.loadAddr, b.saslAddr = fmt.Sprint(withTLS, "127.0.0.1:", s.tlsPort), fmt.Sprint(withSASL, "127.0.0.1:", s.saslPort)
+	b.loadAddr = fmt.Sprint(withTLS, "127.0.0.1:", s.tlsPort)
 	start := b.start
 	b.start = func(ctx context.Context) error {
 		if err := start(ctx); err != nil {

@@ -2,74 +2,102 @@ package main
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
-// setup is one of the set-ups that the bench measures: single brokers, secure ones, none, or clusters. The brokers of one set-up do not run while the
-// rows of another set-up are measured.
+// setupKind says on which brokers a row runs. The brokers of one set-up do not run while the rows of another are measured.
+type setupKind int
+
+const (
+	onOneBroker setupKind = iota
+	onSecureBroker
+	onCluster
+	// onProgram rows have no Kafka side. They get only the program and a directory, and start their own brokers.
+	onProgram
+	// onSpring rows start a JVM, which starts the broker.
+	onSpring
+)
+
+// setup has the functions that return the brokers of a kind. They do not run yet.
 type setup struct {
-	cluster, secure, own, distant bool
-	// ours and others return brokers that do not run yet.
-	ours   func(binary, work string, args ...string) (*broker, error)
-	others func(ctx context.Context, work, launcher string) ([]*broker, error)
+	kind  setupKind
+	ours  func(binary, work string, args ...string) (*broker, error)
+	kafka func(ctx context.Context, work, launcher string) (*broker, error)
+	bare  func(work string) *broker
 }
 
-// setups has all set-ups. It is immutable.
-var setups = []setup{
-	{ours: newBlumfeld, others: kafkaAndBare},
-	{secure: true, ours: secureNode, others: secureKafka},
-	{own: true, ours: onlyProgram},
-	{cluster: true, ours: blumfeldCluster, others: kafkaCluster},
-	{cluster: true, distant: true, ours: distantBlumfeld, others: distantKafka},
+func setups() []setup {
+	return []setup{
+		{onOneBroker, newBlumfeld, newKafka, newBare},
+		{onSecureBroker, secureNode, secureKafka, nil},
+		{onCluster, blumfeldCluster, kafkaCluster, bareCluster},
+		{onProgram, onlyProgram, nil, nil},
+		{onSpring, onlyProgram, embeddedKafka, nil},
+	}
 }
 
 // rows returns the rows that run in this set-up.
-func (s setup) rows(all []row) (list []row) {
-	for _, r := range all {
-		if r.cluster == s.cluster && r.secure == s.secure && r.own == s.own && r.distant == s.distant {
-			list = append(list, r)
-		}
-	}
-	return list
+func (s setup) rows(all []row) []row {
+	return slices.DeleteFunc(slices.Clone(all), func(r row) bool { return r.setup != s.kind })
 }
 
-// brokers returns the sides of the comparison, in the order of their turns.
-func (s setup) brokers(ctx context.Context, o options, work string) (list []*broker, err error) {
+// brokers returns the sides of the comparison, in the order of their first turns.
+func (s setup) brokers(ctx context.Context, o options, work string) ([]*broker, error) {
 	ours, err := s.ours(o.binary, work)
 	if err != nil {
 		return nil, err
 	}
-	list = append(list, ours)
-	if o.older != "" {
-		dir := filepath.Join(work, "older")
+	list := []*broker{ours}
+	switch {
+	case s.kind == onSpring && (o.against != "" || o.alone):
+		return nil, errors.New("the jars for Spring are built from this tree, and compared with Apache Kafka")
+	case o.against != "":
+		dir := filepath.Join(work, "other")
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			return nil, err
 		}
-		older, err := s.ours(o.older, dir)
+		other, err := s.ours(o.against, dir)
 		if err != nil {
 			return nil, err
 		}
-		older.name = olderBlumfeld
-		list = append(list, older)
+		other.name = otherBlumfeld
+		list = append(list, other)
+	case s.kafka != nil && !o.alone:
+		kafka, err := s.kafka(ctx, work, o.kafka)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, kafka)
 	}
-	if s.others == nil || o.alone {
-		return list, nil
+	if s.bare != nil {
+		list = append(list, s.bare(work))
 	}
-	others, err := s.others(ctx, work, o.kafka)
-	return append(list, others...), err
-}
-
-func kafkaAndBare(ctx context.Context, work, launcher string) ([]*broker, error) {
-	theirs, err := newKafka(ctx, work, launcher)
-	return []*broker{theirs, newBare(work)}, err
+	return list, nil
 }
 
 // onlyProgram returns a Blumfeld without a process, for rows that start their own.
 func onlyProgram(binary, work string, _ ...string) (*broker, error) {
 	nothing := func(context.Context) error { return nil }
 	return &broker{name: blumfeld, binary: binary, dir: filepath.Join(work, "blumfeld-own"), start: nothing, stop: nothing}, nil
+}
+
+// onNewBroker gives the work of an onProgram row a broker for one run.
+func onNewBroker(work rowWork) rowWork {
+	return func(ctx context.Context, l load, program *broker) (list []measured, err error) {
+		b, err := newBlumfeld(program.binary, program.dir)
+		if err == nil {
+			err = b.start(ctx)
+		}
+		if err != nil {
+			return nil, err
+		}
+		defer func() { err = errors.Join(err, b.kill(ctx), os.RemoveAll(program.dir)) }()
+		return work(ctx, l, b)
+	}
 }
 
 // startBrokers starts brokers one after the other. The function `stop` ends them. After an error, no broker runs.

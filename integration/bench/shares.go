@@ -1,12 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,15 +20,8 @@ const sharedRecords = 100
 // sharedLoad fills the topic of a share group with small records.
 var sharedLoad = defaultLoad.with(func(p *produceLoad) { p.record = 100 })
 
-var acknowledgedRate = figure{"acknowledged records/s", higherIsBetter}
-
-func shareRows() (list []row) {
-	const period = 2 * time.Second
-	for _, n := range []int{1, 10} {
-		list = append(list, row{set: "share-groups", name: fmt.Sprintf("a share group acknowledges each record on its own, %s", count(n, "consumer")),
-			run: acknowledgements(n, period)})
-	}
-	return list
+func shareRow() row {
+	return row{name: "10 share consumers acknowledge one record at a time", run: acknowledgements(10, topSpeedPeriod)}
 }
 
 // sharer is a member of a share group (KIP-932). It reads the only partition of a topic.
@@ -37,7 +29,8 @@ type sharer struct {
 	*wire
 	group, id string
 	topic     [16]byte
-	session   int32 // epoch of the next request in the share session
+	session   int32   // epoch of the next request in the share session
+	acquired  []int64 // offsets
 }
 
 // join joins the group and waits until the broker assigns the partition.
@@ -119,37 +112,35 @@ func (s *sharer) acknowledge(offset int64) error {
 
 const accept = 1 // the type of an acknowledgement that accepts a record
 
-// consume acknowledges records one by one until the period is over.
-func (s *sharer) consume(period time.Duration) (took []time.Duration, err error) {
-	for began := time.Now(); time.Since(began) < period; {
+// next acknowledges one record, and fetches more if it has none.
+func (s *sharer) next(ctx context.Context) error {
+	for began := time.Now(); len(s.acquired) == 0; {
 		list, err := s.fetch()
-		if err != nil {
-			return nil, err
+		if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+			return err
+		}
+		if time.Since(began) > time.Minute {
+			return errors.New("the share group has no records left")
 		}
 		for _, r := range list {
-			for offset := r.FirstOffset; offset <= r.LastOffset && time.Since(began) < period; offset++ {
-				start := time.Now()
-				if err := s.acknowledge(offset); err != nil {
-					return nil, err
-				}
-				took = append(took, time.Since(start))
+			for offset := r.FirstOffset; offset <= r.LastOffset; offset++ {
+				s.acquired = append(s.acquired, offset)
 			}
 		}
 	}
-	return took, nil
+	offset := s.acquired[0]
+	s.acquired = s.acquired[1:]
+	return s.acknowledge(offset)
 }
 
 // acknowledgements measures how fast the consumers of a share group acknowledge records. Each consumer acknowledges one record at a time, like a worker
 // that takes jobs from a queue.
-func acknowledgements(consumers int, period time.Duration) func(context.Context, load, *broker) ([]measured, error) {
+func acknowledgements(consumers int, period time.Duration) rowWork {
 	return func(ctx context.Context, l load, b *broker) (list []measured, err error) {
-		topic, err := newTopic(ctx, b.addr, 1)
+		topic, err := b.keep(ctx, 1, func(topic string) error {
+			return sharedLoad.pump(ctx, b.addr, topic, l.bytes/4/(sharedLoad.records()*sharedLoad.record)/pumps)
+		})
 		if err != nil {
-			return nil, err
-		}
-		defer func() { err = errors.Join(err, deleteTopic(ctx, b.addr, topic)) }()
-		requests := l.bytes / 16 / (sharedLoad.records() * sharedLoad.record) / pumps
-		if _, err := sharedLoad.pump(ctx, b.addr, topic, requests); err != nil {
 			return nil, err
 		}
 		group := groupName(0)
@@ -168,29 +159,11 @@ func acknowledgements(consumers int, period time.Duration) func(context.Context,
 				return nil, err
 			}
 		}
-		took, errs := make([][]time.Duration, consumers), make([]error, consumers)
-		c, err := b.costOf(func() error {
-			var running sync.WaitGroup
-			for i, s := range members {
-				running.Go(func() { took[i], errs[i] = s.consume(period) })
-			}
-			running.Wait()
-			return errors.Join(errs...)
-		})
-		if err != nil {
-			return nil, err
-		}
-		all := slices.Concat(took...)
-		if produced := pumps * requests * sharedLoad.records(); len(all) == produced {
-			return nil, fmt.Errorf("the group has acknowledged all %d records before the end of the measurement", produced)
-		}
+		rate, err := atTopSpeed(consumers, period, func(i int) error { return members[i].next(ctx) })
 		for _, s := range members {
-			if err := s.leave(); err != nil {
-				return nil, err
-			}
+			err = errors.Join(err, s.leave())
 		}
-		n := float64(len(all))
-		return append([]measured{{acknowledgedRate, c.perSecond(n)}, {cpuPerReq, c.perMillion(n)}}, latencies(all)...), nil
+		return []measured{{speed("records/s"), rate}}, err
 	}
 }
 

@@ -3,36 +3,27 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-const startUpTopic = "bench-start-up"
+func startUpRow() row {
+	return row{name: "start", headline: true, noWarmUp: true, slow: true, run: startUp(0)}
+}
 
-var fullMetadata = figure{"ms to the first complete Metadata response", lowerIsBetter}
-
-func startUpRow(partitions int32) row {
-	r := row{set: "start-up", name: "start-up after a clean stop, no topics", noWarmUp: true, run: startUp(partitions)}
-	if partitions > 0 {
-		r.name = fmt.Sprintf("start-up after a clean stop, %s partitions with one record each", show(float64(partitions)))
-		r.kafkaOnce = true
-	}
-	return r
+func partitionsStartRow() row {
+	return row{name: "start with 1,000 partitions, until each has taken a record", noWarmUp: true, slow: true, run: startUp(1000)}
 }
 
 // startUp measures the restart of a broker that has the given number of partitions.
-func startUp(partitions int32) func(context.Context, load, *broker) ([]measured, error) {
-	return func(ctx context.Context, _ load, b *broker) (list []measured, err error) {
+func startUp(partitions int32) rowWork {
+	return func(ctx context.Context, _ load, b *broker) (_ []measured, err error) {
+		var topic string
 		if partitions > 0 {
-			if err := createTopic(ctx, b.addr, startUpTopic, partitions); err != nil {
-				return nil, err
-			}
-			defer func() { err = errors.Join(err, deleteTopic(ctx, b.addr, startUpTopic)) }()
 			// With a record in each partition, the broker has files to open.
-			if err := produceToAll(ctx, b.addr, partitions); err != nil {
+			if topic, err = b.keep(ctx, partitions, func(topic string) error { return produceToAll(ctx, b.addr, topic, partitions) }); err != nil {
 				return nil, err
 			}
 		}
@@ -47,7 +38,7 @@ func startUp(partitions int32) func(context.Context, load, *broker) ([]measured,
 		}
 		received := make(chan response, 1)
 		go func() {
-			err := awaitMetadata(asking, b.addr, startUpTopic, partitions)
+			err := awaitMetadata(asking, b.addr, topic, partitions)
 			received <- response{time.Now(), err}
 		}()
 		startErr := b.start(ctx)
@@ -58,21 +49,13 @@ func startUp(partitions int32) func(context.Context, load, *broker) ([]measured,
 		if err := errors.Join(startErr, full.err); err != nil {
 			return nil, err
 		}
-		list = []measured{
-			{fullMetadata, ms(full.at.Sub(b.began))},
-			{figure{"ms to the first response", lowerIsBetter}, ms(b.ready)},
-		}
 		if partitions > 0 {
-			if err := produceToAll(ctx, b.addr, partitions); err != nil {
-				return nil, err
-			}
-			list = append(list, measured{figure{"ms until each partition has acknowledged a record", lowerIsBetter}, ms(time.Since(b.began))})
+			err = produceToAll(ctx, b.addr, topic, partitions)
+			full.at = time.Now()
 		}
-		return list, nil
+		return []measured{{duration, ms(full.at.Sub(b.began))}}, err
 	}
 }
-
-func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
 // awaitMetadata waits until a broker's Metadata response lists a broker and a leader for each partition of a topic. It
 // also waits until the broker listens.
@@ -98,8 +81,10 @@ func askMetadata(ctx context.Context, addr, topic string, partitions int32) erro
 		return err
 	}
 	defer w.Close()
-	req := kmsg.NewPtrMetadataRequest() // for all topics
-	req.Version = 9
+	req := kmsg.NewPtrMetadataRequest()
+	if req.Version = 9; topic != "" {
+		req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	}
 	for {
 		resp := kmsg.NewPtrMetadataResponse()
 		if err := w.ask(req, resp); err != nil {
@@ -126,14 +111,14 @@ func leaders(resp *kmsg.MetadataResponse, name string) (n int) {
 	return n
 }
 
-// produceToAll waits until Metadata lists the leaders of the start-up topic. Then it produces a record to each partition.
-func produceToAll(ctx context.Context, addr string, partitions int32) error {
+// produceToAll waits until Metadata lists the leaders of a topic. Then it produces a record to each partition.
+func produceToAll(ctx context.Context, addr, topic string, partitions int32) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	if err := awaitMetadata(ctx, addr, startUpTopic, partitions); err != nil {
+	if err := awaitMetadata(ctx, addr, topic, partitions); err != nil {
 		return err
 	}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.DefaultProduceTopic(startUpTopic),
+	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.DefaultProduceTopic(topic),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		return err

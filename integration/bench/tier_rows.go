@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -16,19 +15,17 @@ import (
 	"blumfeld/internal/tier"
 )
 
-const oldConsumers, remoteSegments = 200, 100_000
+const oldConsumers = 200
 
-func tierRows() (list []row) {
-	const prefix = "tiered storage with 30 ms for each request: "
-	add := func(name string, work func(context.Context, *tierSite) ([]measured, error)) {
-		list = append(list, row{set: "tier", own: true, noWarmUp: true, name: prefix + name, run: onTierSite(work)})
+// smallLoad has one small record in each batch.
+var smallLoad = defaultLoad.with(func(p *produceLoad) { p.record, p.batch = 100, 0 })
+
+func tierRows() []row {
+	return []row{
+		{setup: onProgram, noWarmUp: true, name: "one consumer reads 2 GiB of old records", run: onTierSite(oneOldConsumer)},
+		{setup: onProgram, noWarmUp: true, slow: true, name: "200 consumers read at different old offsets", run: onTierSite(manyOldConsumers)},
+		{setup: onProgram, noWarmUp: true, once: true, name: "recover 1,000 partitions from the bucket", run: recoverAllDisks},
 	}
-	add("one consumer of 2 GiB of old records", oneOldConsumer)
-	add(show(oldConsumers)+" consumers at different old offsets", manyOldConsumers)
-	add("produce 32 MB/s during uploads", produceDuringUploads)
-	add("start with "+show(remoteSegments)+" remote segments", startWithSegments)
-	return append(list, row{set: "tier", own: true, noWarmUp: true, limit: 15 * time.Minute, run: recoverAllDisks,
-		name: prefix + "recover " + show(recoveredPartitions) + " partitions"})
 }
 
 // largeHistory has objects of nearly 32 MiB.
@@ -112,11 +109,8 @@ func oneOldConsumer(ctx context.Context, s *tierSite) ([]measured, error) {
 		first, _, err = s.consume(ctx, s.offset(pageEntries, 0), s.offset(s.objects, 0))
 		return err
 	})
-	list := c.ofBytes(int(objects * s.objectBytes()))
-	return append(list,
-		measured{figure{"MiB/s of a plain download, 10 ranges of 8 MiB at a time", higherIsBetter}, plain},
-		measured{figure{"speed / that of the plain download", higherIsBetter}, list[0].value / plain},
-		measured{figure{"ms to the first record", lowerIsBetter}, ms(first)}), err
+	read := c.speedOf(int(objects * s.objectBytes()))
+	return []measured{read, {figure{"speed / that of a plain download", "", higherIsBetter}, read.value / plain}, {figure{"first record", "ms", lowerIsBetter}, ms(first)}}, err
 }
 
 // manyOldConsumers lets each consumer read the first half of its own object.
@@ -138,68 +132,7 @@ func manyOldConsumers(ctx context.Context, s *tierSite) ([]measured, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, err := memory(ctx, load{}, s.broker)
-	return append(append(list, c.ofBytes(int(oldConsumers*each))...),
-		measured{figure{"downloaded / delivered bytes", lowerIsBetter}, float64(s.downloaded.Load()) / float64(oldConsumers*each)},
-		measured{figure{"longest wait of a consumer, ms", lowerIsBetter}, ms(slices.Max(waits))}), err
-}
-
-// produceDuringUploads writes to a topic without a tier, and then to the tiered one.
-func produceDuringUploads(ctx context.Context, s *tierSite) (list []measured, err error) {
-	const rate, period = 2100, 5 * time.Second
-	local, err := newTopic(ctx, s.addr, 1)
-	if err = errors.Join(err, makeRoom(512<<20)); err != nil {
-		return nil, err
-	}
-	produce := func(topic string, d time.Duration) ([]time.Duration, error) {
-		producing, stop := context.WithTimeout(ctx, d)
-		defer stop()
-		return paced(producing, ctx, s.addr, topic, defaultLoad, rate)
-	}
-	without, err := produce(local, period)
-	for err == nil && s.uploaded.Load() == 0 {
-		_, err = produce(s.topic, period/20)
-	}
-	if err != nil {
-		return nil, err
-	}
-	before := s.uploaded.Load()
-	with, err := produce(s.topic, period)
-	if err != nil {
-		return nil, err
-	}
-	a, b := latencies(with)[1].value, latencies(without)[1].value
-	return []measured{
-		{figure{"p99 / that without uploads", lowerIsBetter}, a / b}, {p99, a}, {figure{"p99 ms without uploads", lowerIsBetter}, b},
-		{figure{"uploaded MB/s", higherIsBetter}, float64(s.uploaded.Load()-before) / 1e6 / period.Seconds()},
-	}, nil
-}
-
-func startWithSegments(ctx context.Context, s *tierSite) ([]measured, error) {
-	starts := func() (float64, error) {
-		took := make([]time.Duration, 15)
-		for i := range took {
-			if err := errors.Join(s.restart(ctx), s.checkEnd(ctx)); err != nil {
-				return 0, err
-			}
-			took[i] = time.Since(s.began)
-		}
-		return latencies(took)[0].value, nil
-	}
-	none, err := starts()
-	if err == nil {
-		err = s.adopt(ctx, history{batch: smallLoad.encoded(), objects: remoteSegments, chunks: 1, batches: 1})
-	}
-	if err != nil {
-		return nil, err
-	}
-	many, err := starts()
-	if err != nil {
-		return nil, err
-	}
-	first, _, err := s.consume(ctx, remoteSegments/2, remoteSegments/2+1)
-	return []measured{
-		{figure{"time / that without segments", lowerIsBetter}, many / none}, {figure{"ms until the partition is served", lowerIsBetter}, many},
-		{figure{"ms without segments", lowerIsBetter}, none}, {figure{"ms to the first record", lowerIsBetter}, ms(first)},
-	}, err
+	u, err := s.usage()
+	return []measured{c.speedOf(int(oldConsumers * each)), {figure{"longest wait", "ms", lowerIsBetter}, ms(slices.Max(waits))},
+		{figure{"peak RSS", "MiB", lowerIsBetter}, float64(u.PeakRSS) / (1 << 20)}}, err
 }

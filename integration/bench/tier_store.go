@@ -10,7 +10,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -53,15 +52,13 @@ type tierSite struct {
 	*broker
 	buckettest.Mem
 	history
-	url, topic           string
-	folder               tier.Folder
-	uploaded, downloaded atomic.Int64
+	url, topic string
+	folder     tier.Folder
 }
 
 func (s *tierSite) ReadAt(_ context.Context, key string, p []byte, at int64) error {
 	object, _, _ := s.folder.Parse(key)
 	s.fill(p, object.Sequence, at)
-	s.downloaded.Add(int64(len(p)))
 	return nil
 }
 
@@ -73,8 +70,7 @@ func (s *tierSite) serve() *httptest.Server {
 		}
 		if r.Method != http.MethodPut || !strings.HasSuffix(r.URL.Path, string(tier.KindRecords)) {
 			s3.ServeHTTP(w, r)
-		} else if n, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, r.Body, make([]byte, 256<<10)); err == nil {
-			s.uploaded.Add(n)
+		} else if _, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, r.Body, make([]byte, 256<<10)); err == nil {
 			w.Header().Set("ETag", `"0"`)
 		}
 	}))
@@ -89,12 +85,9 @@ func useStore(url string) (err error) {
 	return err
 }
 
-// onTierSite gives the work of a row with `own` a site for one run.
+// onTierSite gives the work of an onProgram row a site for one run.
 func onTierSite(work func(context.Context, *tierSite) ([]measured, error)) rowWork {
 	return func(ctx context.Context, _ load, program *broker) (list []measured, err error) {
-		if program.name == olderBlumfeld {
-			return nil, errUnsupported
-		}
 		s := new(tierSite)
 		server := s.serve()
 		defer server.Close()

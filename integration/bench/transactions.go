@@ -5,18 +5,16 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"golang.org/x/sync/errgroup"
 )
 
 const (
-	txnRecords     = 10 // records in each transaction, of recordBytes each, all in one partition
-	txnPeriod      = 2 * time.Second
-	latencySamples = 200
+	txnRecords = 10 // records in each transaction, of recordBytes each, all in one partition
 	// retryPause is the pause before a retry after CONCURRENT_TRANSACTIONS. The broker returns this error while it
 	// writes the markers of the previous transaction. The Java client waits 20 ms, which would hide all other costs.
 	retryPause = time.Millisecond
@@ -29,22 +27,25 @@ type txnProtocol struct {
 }
 
 var (
-	kip890 = txnProtocol{"KIP-890", 12, 5, -1, 5} // the first Produce adds the partition to the transaction; each EndTxn increases the epoch
-	older  = txnProtocol{"the protocol before KIP-890", 11, 4, 3, 5}
+	kip890 = txnProtocol{"with KIP-890", 12, 5, -1, 5} // the first Produce adds the partition to the transaction; each EndTxn increases the epoch
+	older  = txnProtocol{"before KIP-890", 11, 4, 3, 5}
 )
 
-var txnRate = figure{"transactions/s", higherIsBetter}
+func transactionRow() row {
+	return row{name: "transactions of 100 producers", run: transactions(kip890, 100, func(_ context.Context, list []*txnProducer) ([]measured, error) {
+		rate, err := atTopSpeed(len(list), topSpeedPeriod, func(i int) error { return list[i].transact() })
+		return []measured{{speed("transactions/s"), rate}}, err
+	})}
+}
 
-func transactionRows() (list []row) {
-	const set = "transactions"
+// In transactionLatencyRows, each producer pauses so long that Apache Kafka has written the markers of its last transaction.
+func transactionLatencyRows() (list []row) {
 	for _, p := range []txnProtocol{kip890, older} {
-		for _, n := range []int{1, 100} {
-			list = append(list, row{set: set, run: transactions(p, n),
-				name: fmt.Sprintf("transactions of %d records in one partition, %s, %s", txnRecords, p.name, count(n, "producer"))})
-		}
-		list = append(list, row{set: set, run: commitToRead(p), name: "from EndTxn to a read_committed consumer, " + p.name})
+		list = append(list, row{name: "300 transactions/s " + p.name, run: transactions(p, 10, func(ctx context.Context, list []*txnProducer) ([]measured, error) {
+			return schedule{300, len(list), 2 * latencyPeriod}.measure(ctx, func(i int, _ time.Time) error { return list[i].transact() }, p99)
+		})})
 	}
-	return list
+	return append(list, row{name: "from a commit to a read_committed consumer, 100/s", run: commitToRead(older, schedule{100, 1, 2 * latencyPeriod})})
 }
 
 // txnProducer is a transactional producer for one partition, with a connection of its own.
@@ -173,106 +174,86 @@ func (p *txnProducer) next() []byte {
 	return p.batch
 }
 
-// transactions measures producers that work at the same time. Each has a partition of its own and runs one transaction
-// after the other.
-func transactions(protocol txnProtocol, producers int) func(context.Context, load, *broker) ([]measured, error) {
-	return func(ctx context.Context, _ load, b *broker) (got []measured, err error) {
-		topic, err := newTopic(ctx, b.addr, int32(producers))
+func (p *txnProducer) transact() error {
+	if err := p.begin(); err != nil {
+		return err
+	}
+	return p.commit()
+}
+
+// transactions measures producers that each have a partition of their own, and have made one transaction.
+func transactions(protocol txnProtocol, producers int, measure func(context.Context, []*txnProducer) ([]measured, error)) rowWork {
+	return func(ctx context.Context, _ load, b *broker) ([]measured, error) {
+		topic, err := b.keep(ctx, int32(producers), nil)
 		if err != nil {
 			return nil, err
 		}
-		defer func() { err = errors.Join(err, deleteTopic(ctx, b.addr, topic)) }()
 		list := make([]*txnProducer, producers)
-		defer func() {
-			for _, p := range list {
-				if p != nil {
-					p.Close()
-				}
-			}
-		}()
 		for i := range list {
 			if list[i], err = newTxnProducer(ctx, b.addr, protocol, topic, int32(i), i); err != nil {
 				return nil, err
 			}
-		}
-		took, errs := make([][]time.Duration, producers), make([]error, producers)
-		c, err := b.costOf(func() error {
-			began := time.Now()
-			var writing sync.WaitGroup
-			for i, p := range list {
-				writing.Go(func() {
-					for time.Since(began) < txnPeriod {
-						start := time.Now()
-						if errs[i] = p.begin(); errs[i] == nil {
-							errs[i] = p.commit()
-						}
-						if errs[i] != nil {
-							return
-						}
-						took[i] = append(took[i], time.Since(start))
-					}
-				})
+			defer list[i].Close()
+			if err := list[i].transact(); err != nil {
+				return nil, err
 			}
-			writing.Wait()
-			return errors.Join(errs...)
-		})
-		if err != nil {
-			return nil, err
 		}
-		all := slices.Concat(took...)
-		n := float64(len(all))
-		return append([]measured{
-			{txnRate, c.perSecond(n)},
-			{figure{costPrefix + " s/million transactions", lowerIsBetter}, c.perMillion(n)},
-		}, latencies(all)...), nil
+		return measure(ctx, list)
 	}
 }
 
-// commitToRead measures the time from EndTxn until a consumer that waits at the last stable offset gets the records.
-func commitToRead(protocol txnProtocol) func(context.Context, load, *broker) ([]measured, error) {
-	return func(ctx context.Context, _ load, b *broker) (got []measured, err error) {
+// commitToRead measures the time from when EndTxn is due until a consumer that waits at the last stable offset has the records.
+func commitToRead(protocol txnProtocol, s schedule) rowWork {
+	return func(ctx context.Context, _ load, b *broker) (list []measured, err error) {
 		topic, err := newTopic(ctx, b.addr, 1)
 		if err != nil {
 			return nil, err
 		}
 		defer func() { err = errors.Join(err, deleteTopic(ctx, b.addr, topic)) }()
-		p, err := newTxnProducer(ctx, b.addr, protocol, topic, 0, 0)
+		running, alive := errgroup.WithContext(ctx)
+		p, err := newTxnProducer(alive, b.addr, protocol, topic, 0, 0)
 		if err != nil {
 			return nil, err
 		}
 		defer p.Close()
-		reader, err := dial(ctx, b.addr)
+		reader, err := dial(alive, b.addr)
 		if err != nil {
 			return nil, err
 		}
 		defer reader.Close()
-		var took []time.Duration
-		for offset := int64(0); len(took) < latencySamples; {
-			if err := p.begin(); err != nil {
-				return nil, err
+		var due, seen []time.Time
+		running.Go(func() (err error) {
+			for offset := int64(0); len(seen) < s.requests() && err == nil; seen = append(seen, time.Now()) {
+				offset, err = awaitRecords(reader, topic, offset)
 			}
-			seen := make(chan error, 1)
-			var at time.Time
-			go func() {
-				next, err := awaitRecords(reader, topic, offset)
-				at, offset = time.Now(), next
-				seen <- err
-			}()
-			began := time.Now()
-			if err := p.commit(); err != nil {
-				return nil, err
+			return err
+		})
+		running.Go(func() (err error) {
+			if err = p.begin(); err == nil {
+				_, err = s.run(alive, func(_ int, at time.Time) error {
+					if err := p.commit(); err != nil {
+						return err
+					}
+					if due = append(due, at); len(due) == s.requests() {
+						return nil
+					}
+					return p.begin()
+				})
 			}
-			if err := <-seen; err != nil {
-				return nil, err
-			}
-			took = append(took, at.Sub(began))
+			return err
+		})
+		if err := running.Wait(); err != nil {
+			return nil, err
 		}
-		return latencies(took), nil
+		took := make([]time.Duration, len(due))
+		for i := range took {
+			took[i] = seen[i].Sub(due[i])
+		}
+		return percentiles(took, s.period, p99), nil
 	}
 }
 
-// awaitRecords fetches from the given offset on, until it gets records and not only markers. It returns the next
-// offset.
+// awaitRecords fetches from the given offset on, until it gets a batch of records and not only markers. It returns the offset after this batch.
 func awaitRecords(w *wire, topic string, offset int64) (next int64, err error) {
 	for records := false; !records; {
 		fetch := kmsg.NewPtrFetchRequest()
@@ -295,13 +276,13 @@ func awaitRecords(w *wire, topic string, offset int64) (next int64, err error) {
 			return 0, fmt.Errorf("fetch: %w", err)
 		}
 		const attributesAt, lastAt, control = 21, 23, 1 << 5
-		for raw := got.RecordBatches; len(raw) >= batchHead; {
+		for raw := got.RecordBatches; len(raw) >= batchHead && !records; {
 			size := 12 + int(binary.BigEndian.Uint32(raw[8:]))
 			if size < batchHead || size > len(raw) {
 				break
 			}
 			offset = int64(binary.BigEndian.Uint64(raw)) + int64(binary.BigEndian.Uint32(raw[lastAt:])) + 1
-			records = records || binary.BigEndian.Uint16(raw[attributesAt:])&control == 0
+			records = binary.BigEndian.Uint16(raw[attributesAt:])&control == 0
 			raw = raw[size:]
 		}
 	}

@@ -1,32 +1,25 @@
 package main
 
 import (
+	"cmp"
 	"slices"
-	"strings"
 	"time"
 )
 
 const (
-	// warmUpLimit is the longest warm-up of one broker for one row.
+	// warmUpLimit is the longest warm-up for one row.
 	warmUpLimit = 2 * time.Minute
 	// leastWarmUp gives a JIT compiler the time to show in the figures, however short the runs are.
-	leastWarmUp = 3 * time.Second
+	leastWarmUp = 8 * time.Second
 	// levelGain is by how much a run must beat all earlier ones to show that the broker still warms up.
 	levelGain = 1.05
 )
 
-// Marks are figures without a value. The table shows their names, with the broker.
-var (
-	notLevel   = figure{name: "not level after the warm-up"}
-	overloaded = figure{name: "overloaded, so the latencies show a queue"}
-)
-
-func (f figure) isMark() bool { return f.direction == "" }
-
 // warmUpRun is one run of a warm-up.
 type warmUpRun struct {
-	ended   time.Duration // since the warm-up began
-	figures []measured
+	ended time.Duration // since the warm-up began
+	first measured
+	cpu   time.Duration // with that of the JIT compiler
 }
 
 // level reports whether a warm-up may end: in its last third, and in at least the last two runs, neither the first figure nor the CPU time was
@@ -39,28 +32,18 @@ func level(runs []warmUpRun) bool {
 	}
 	window := slices.IndexFunc(runs, func(r warmUpRun) bool { return r.ended > runs[n-1].ended*2/3 })
 	window = max(1, min(window, n-2))
-	for i, m := range runs[0].figures {
-		if i > 0 && !strings.HasPrefix(m.name, costPrefix) {
-			continue
+	gained := func(cost func(warmUpRun) float64) bool {
+		best := func(runs []warmUpRun) float64 {
+			return cost(slices.MinFunc(runs, func(a, b warmUpRun) int { return cmp.Compare(cost(a), cost(b)) }))
 		}
-		before, now := valuesIn(runs[:window], m.figure), valuesIn(runs[window:], m.figure)
-		switch {
-		case len(now) == 0:
-		case m.direction == higherIsBetter && slices.Max(now) > levelGain*slices.Max(before),
-			m.direction == lowerIsBetter && levelGain*slices.Min(now) < slices.Min(before):
-			return false
-		}
+		return levelGain*best(runs[window:]) < best(runs[:window])
 	}
-	return true
+	return !gained(warmUpRun.firstCost) && !gained(func(r warmUpRun) float64 { return r.cpu.Seconds() })
 }
 
-func valuesIn(runs []warmUpRun, f figure) (list []float64) {
-	for _, r := range runs {
-		for _, m := range r.figures {
-			if m.figure == f {
-				list = append(list, m.value)
-			}
-		}
+func (r warmUpRun) firstCost() float64 {
+	if r.first.direction == higherIsBetter {
+		return 1 / r.first.value
 	}
-	return list
+	return r.first.value
 }

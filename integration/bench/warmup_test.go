@@ -15,9 +15,9 @@ func TestLevel(t *testing.T) {
 		megabytes float64 // of one run
 		from, to  float64 // the warm-up must end in this period, in seconds; beyond the limit: it must not end
 	}{
-		{"level at once", steady, steady, 100, 3, 3},
-		{"level at once, short runs", steady, steady, 10, 3, 3.2},
-		{"noise", func(s float64) float64 { return 100 + 20*math.Sin(7*s) }, steady, 100, 3, 10},
+		{"level at once", steady, steady, 100, 8, 8},
+		{"level at once, short runs", steady, steady, 10, 8, 8.2},
+		{"noise", func(s float64) float64 { return 100 + 20*math.Sin(7*s) }, steady, 100, 8, 15},
 		{"slow climb", climb, steady, 170, 80, 120},
 		{"slow climb, short runs", climb, steady, 10, 80, 120},
 		{"slow climb with dips", func(s float64) float64 { return climb(s) * (1 - 0.1*float64(int(s)%4/3)) }, steady, 100, 80, 120},
@@ -27,9 +27,9 @@ func TestLevel(t *testing.T) {
 		var runs []warmUpRun
 		now := 0.0
 		for !level(runs) && now < 130 {
-			figures := []measured{{testSpeed, c.rate(now)}, {p99, 1 / (1 + now)}, {testCost, c.cpu(now)}}
+			first, cpu := measured{throughput, c.rate(now)}, time.Duration(c.cpu(now)*1e6)
 			now += c.megabytes / c.rate(now)
-			runs = append(runs, warmUpRun{time.Duration(now * float64(time.Second)), figures})
+			runs = append(runs, warmUpRun{time.Duration(now * float64(time.Second)), first, cpu})
 		}
 		if now < c.from || now > c.to {
 			t.Errorf("%s: the warm-up ends after %.1f s, want %v to %v s", c.name, now, c.from, c.to)

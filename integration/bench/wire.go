@@ -27,7 +27,6 @@ type wire struct {
 // dial connects to a broker. When ctx ends, the connection is closed and pending calls fail.
 func dial(ctx context.Context, addr string) (*wire, error) {
 	addr, encrypted := strings.CutPrefix(addr, withTLS)
-	addr, onlySASL := strings.CutPrefix(addr, withSASL)
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "tcp", addr)
 	if err != nil {
@@ -38,7 +37,7 @@ func dial(ctx context.Context, addr string) (*wire, error) {
 	}
 	w := &wire{conn: conn, reader: bufio.NewReader(conn), formatter: kmsg.NewRequestFormatter(kmsg.FormatterClientID("bench"))}
 	w.stop = context.AfterFunc(ctx, func() { conn.Close() })
-	if encrypted || onlySASL {
+	if encrypted {
 		if err := w.logIn(ctx); err != nil {
 			w.Close()
 			return nil, err
