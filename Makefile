@@ -99,7 +99,7 @@ platforms: ## vet and compile for macOS and Linux on arm64, and for Windows
 compat: ## test with real clients; QUICK=1 skips slow cases, BROKERS=3 starts a cluster, CLIENTS="kcat …" runs only these clients, COMPAT_ADDR=host:port tests a running broker
 	go run ./compat $(CLIENTS)
 
-bench: ## compare with Apache Kafka and write docs/reference/performance.csv, with the tables and the chart that come from it; ROWS=groups,start-up measures only these rows; needs java, mvn, python3 and about 100 minutes
+bench: ## compare with Apache Kafka and write the page docs/reference/performance.md, its chart and README's table; ROWS=groups,start measures only these rows; needs java, mvn and at most 90 minutes
 	go run ./integration/bench -rows "$(ROWS)" -report docs/reference/performance.md -readme README.md
 
 scale: ## measure memory, open files, start and stop of a broker with PARTITIONS=10000, and its memory after IDLE=3m; NODES=3 stops one of three nodes; BESIDE=file measures another program too; needs Linux

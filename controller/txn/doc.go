@@ -114,8 +114,7 @@
 // comes earlier and replaces the record of the completion. So AddPartitionsToTxn does not wait for the record of the completion
 // either.
 //
-// Under load many ids share a batch. A single producer waits for two fsyncs in each transaction. docs/reference/performance.csv has the figures
-// of BenchmarkTransactionInEtcd.
+// Under load many ids share a batch. A single producer waits for two fsyncs in each transaction. BenchmarkTransactionInEtcd measures both.
 //
 // Each write has the whole record: up to 40 bytes, 1 to 3 bytes for each partition, and the names of the topics. So if a producer
 // adds n partitions one by one, the records together have about n*n/2 partitions. If the partitions do not fit into one value, the

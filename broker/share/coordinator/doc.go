@@ -5,7 +5,7 @@
 // # Why a topic, and not etcd
 //
 // Each acknowledgement changes a state. A write to etcd waits for an fsync, and costs more than ten times the CPU time of a write to the topic.
-// In a cluster, a write to the topic waits for the other replicas, but not for a disk. docs/reference/performance.csv has the figures of both.
+// In a cluster, a write to the topic waits for the other replicas, but not for a disk.
 //
 // # Partitions
 //
