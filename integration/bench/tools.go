@@ -64,7 +64,8 @@ func consumerPerf(ctx context.Context, l load, b *broker) ([]measured, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, err := l.tool(ctx, "consumer-perf-test", "--bootstrap-server", b.addr, "--topic", topic, "--num-records", strconv.Itoa(toolRecords), "--hide-header")
+	out, err := l.tool(ctx, "consumer-perf-test", "--bootstrap-server", b.addr, "--topic", topic, "--num-records", strconv.Itoa(toolRecords),
+		"--timeout", "60000", "--hide-header")
 	if err != nil {
 		return nil, err
 	}
