@@ -98,19 +98,6 @@ func setChecksum(b []byte) {
 	binary.BigEndian.PutUint32(b[crcAt:], crc32.Checksum(b[crcFrom:], castagnoli))
 }
 
-// size formats a number of bytes with a unit: "16 KiB".
-func size(n int) string {
-	for _, u := range []struct {
-		n    int
-		name string
-	}{{1 << 20, "MiB"}, {1 << 10, "KiB"}} {
-		if n >= u.n && n%u.n == 0 {
-			return fmt.Sprint(n/u.n, " ", u.name)
-		}
-	}
-	return fmt.Sprint(n, " B")
-}
-
 // count formats a number with a noun: "1 group", "500 groups".
 func count(n int, what string) string {
 	if n != 1 {

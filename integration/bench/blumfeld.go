@@ -24,13 +24,13 @@ func blumfeldNode(o process.Options) *broker {
 	var running *process.Broker
 	b := &broker{name: blumfeld, addr: o.Addr(), dir: o.Dir, binary: o.Binary}
 	b.start = func(ctx context.Context) (err error) {
-		ctx, cancel := context.WithTimeout(ctx, time.Minute)
+		ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 		defer cancel()
 		b.began = time.Now()
 		if running, err = process.Start(ctx, o); err != nil {
 			return err
 		}
-		b.pid, b.ready = running.PID(), running.Ready()
+		b.pid = running.PID()
 		return nil
 	}
 	b.stop = func(ctx context.Context) error {

@@ -22,16 +22,16 @@ type broker struct {
 	dir       string // directory of its data
 	binary    string // path of the program; empty unless it is a Blumfeld
 	pid       int
-	keptTopic string        // a topic that the next run of the same row uses again
-	began     time.Time     // time of its latest start
-	ready     time.Duration // time from the start to the first response
-	nodes     []*broker     // the brokers of a cluster (clusters.go); nil for a single broker
-	faults    int           // that a cluster has had
+	keptTopic string    // a topic that the next run of the same row uses again
+	keptRuns  int       // that have written to it
+	began     time.Time // time of its latest start
+	nodes     []*broker // the brokers of a cluster (clusters.go); nil for a single broker
+	faults    int       // that a cluster has had
 
 	site       *mirrorSite // nil before the first row about mirrors
 	companions []*broker   // processes that are discarded with it
 
-	start func(context.Context) error // sets `pid`, `began` and `ready`
+	start func(context.Context) error // sets `pid` and `began`
 	stop  func(context.Context) error
 	kill  func(context.Context) error // ends the process with SIGKILL
 	reset func(context.Context) error // deletes the data of a stopped broker, so that the next start is like a first start; nil for the bare loop
@@ -59,9 +59,7 @@ func (b *broker) usage() (sum process.Usage, err error) {
 			return process.Usage{}, err
 		}
 		sum.CPU += u.CPU
-		sum.RSS += u.RSS
 		sum.RSSAnon += u.RSSAnon
-		sum.PeakRSS += u.PeakRSS
 	}
 	return sum, nil
 }
@@ -81,7 +79,7 @@ func (b *broker) deleteKeptTopic(ctx context.Context) error {
 		return nil
 	}
 	topic := b.keptTopic
-	b.keptTopic = ""
+	b.keptTopic, b.keptRuns = "", 0
 	return deleteTopic(ctx, b.addr, topic)
 }
 

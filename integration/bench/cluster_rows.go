@@ -10,7 +10,7 @@ const (
 	clusterPartitions = 12
 
 	sustainedRate   = 40_000_000 / recordBytes // records per second
-	sustainedPeriod = 25 * time.Second
+	sustainedPeriod = 20 * time.Second
 	// sustainedWarmUp is the length of one run of the warm-up.
 	sustainedWarmUp = 3 * time.Second
 )
@@ -19,7 +19,7 @@ const (
 func clusterRows() []row {
 	list := []row{
 		{name: "franz-go produces to three replicas", headline: true, floor: true, fills: true, run: produceWithDefaults},
-		{name: "a steady 40 MB/s to three replicas", run: produceSustained},
+		{name: "a steady 40 MB/s to three replicas", floor: true, run: produceSustained},
 		{name: "from producer to consumer with three replicas, 300 records/s", run: endToEnd(300, 10)},
 		{name: "a broker is killed", headline: true, noWarmUp: true, slow: true, run: underWrites(kill)},
 		{name: "a broker is restarted", noWarmUp: true, slow: true, run: underWrites(restart)},

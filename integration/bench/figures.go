@@ -18,7 +18,7 @@ type figure struct {
 	direction
 }
 
-// cpuName is the name of each figure that has a floor.
+// cpuName is the name of each figure of CPU time.
 const cpuName = "CPU"
 
 var (

@@ -58,11 +58,7 @@ func (n kafkaNode) broker() *broker {
 		defer cancel()
 		b.began = time.Now()
 		received := make(chan error, 1)
-		go func() {
-			err := process.Await(ctx, b.addr)
-			b.ready = time.Since(b.began)
-			received <- err
-		}()
+		go func() { received <- process.Await(ctx, b.addr) }()
 		_, startErr := n.command(ctx, append([]string{"start", n.at()}, n.properties...)...)
 		if startErr != nil {
 			cancel()

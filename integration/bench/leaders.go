@@ -17,17 +17,16 @@ import (
 func hostPort(host string, port int32) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
 
 // firstLeader returns the address of the leader of a topic with one partition.
-func firstLeader(ctx context.Context, addr, topic string) (string, error) {
-	resp, err := metadataOf(ctx, addr, topic)
-	if err != nil {
-		return "", err
-	}
-	for _, b := range resp.Brokers {
-		if b.NodeID == resp.Topics[0].Partitions[0].Leader {
-			return hostPort(b.Host, b.Port), nil
+func firstLeader(ctx context.Context, addr, topic string) (leader string, _ error) {
+	err := untilMetadata(ctx, addr, topic, func(resp *kmsg.MetadataResponse) bool {
+		for _, b := range resp.Brokers {
+			if b.NodeID == resp.Topics[0].Partitions[0].Leader {
+				leader = hostPort(b.Host, b.Port)
+			}
 		}
-	}
-	return "", fmt.Errorf("%s has no leader", topic)
+		return leader != ""
+	})
+	return leader, err
 }
 
 // metadataOf returns a broker's description of the cluster and of one topic.
@@ -87,6 +86,8 @@ func everyPartition(is func(kmsg.MetadataResponseTopicPartition) bool) func(*kms
 // the leaders only every five minutes, so the function `restored` asks for an election of these leaders. It repeats the request until the
 // first replicas are in sync. All nodes must agree: a broker that was paused has old metadata for a moment.
 func restored(ctx context.Context, b *broker, topics ...string) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
+	defer cancel()
 	isRestored := everyPartition(func(p kmsg.MetadataResponseTopicPartition) bool {
 		return len(p.ISR) == len(p.Replicas) && p.Leader == p.Replicas[0]
 	})

@@ -91,7 +91,7 @@ func (o outcome) entries() (list []entry) {
 		if ratio, ok := intervalOf(ours, theirs); ok {
 			e.ratio, e.low, e.high, e.verdict = rounded(ratio.mean), rounded(ratio.low), rounded(ratio.high), verdictOf(ratio, f.direction)
 		}
-		if f.name == cpuName {
+		if f.name == cpuName || f == p50 || f == p999 {
 			e.floor = rounded(geometricMean(o.values(f, bareLoop)))
 		}
 		list = append(list, e)

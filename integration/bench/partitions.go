@@ -58,12 +58,18 @@ func manyPartitions(nodes, partitions int) rowWork {
 		})
 		inSync := func(ctx context.Context) error { return restored(ctx, b, topics...) }
 		err = errors.Join(err, n.kill(ctx))
-		step("start after kill -9", n.start)
+		start := func(ctx context.Context) error {
+			if err := n.start(ctx); err != nil {
+				return err
+			}
+			return served(ctx, n.addr, topics[len(topics)-1], topicPartitions)
+		}
+		step("start after kill -9", start)
 		if nodes > 1 {
 			step("then until it is in sync and leads", inSync)
 		}
 		step("stop", n.stop)
-		step("start after the stop", n.start)
+		step("start after the stop", start)
 		if err != nil {
 			return nil, err
 		}

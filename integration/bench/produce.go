@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -99,7 +100,7 @@ func withCPU(run transfer) rowWork {
 	}
 }
 
-// onTopic calls `do` with a topic whose partitions have their first records, which cost more than later ones. A large topic stays for all runs,
+// onTopic calls `do` with a topic whose partitions have their first records, which cost more than later ones. A large topic stays for some runs,
 // because Apache Kafka needs seconds for it.
 func (p produceLoad) onTopic(ctx context.Context, b *broker, do func(topic string) error) error {
 	topic, err := b.keep(ctx, int32(p.partitions), func(topic string) error {
@@ -108,9 +109,11 @@ func (p produceLoad) onTopic(ctx context.Context, b *broker, do func(topic strin
 	if err == nil {
 		err = do(topic)
 	}
-	if err == nil && p.partitions <= clusterPartitions {
-		err = b.deleteKeptTopic(ctx)
+	const mostRuns = 20 // so that the disk stays free
+	if b.keptRuns++; p.partitions <= clusterPartitions || b.keptRuns == mostRuns {
+		return errors.Join(err, b.deleteKeptTopic(ctx))
 	}
+	syncAll() // or the next run would inherit the unwritten pages
 	return err
 }
 

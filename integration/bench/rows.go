@@ -29,7 +29,7 @@ type row struct {
 	headline bool
 	// noWarmUp: a warm-up would change the measured state, or timeouts decide the figures.
 	noWarmUp bool
-	// floor: the row measures CPU time, so it also runs on the bare loop.
+	// floor: the row also runs on the bare loop. Each row with CPU time does, and one in which the machine's own stalls matter.
 	floor bool
 	// fills: the row writes about load.bytes, and the machine must have free memory for them.
 	fills bool

@@ -16,12 +16,15 @@ import (
 // effort says how long the runner works on a row.
 type effort struct {
 	pairs  int           // the least number, unless the row is slow
-	time   time.Duration // after which an undecided row gets no further pair
+	time   time.Duration // for the further pairs of an undecided row; a slow row gets slowTime times as much
 	warmUp time.Duration // the longest warm-up of Apache Kafka
 }
 
-// rowLimit ends a row that hangs.
-const rowLimit = 15 * time.Minute
+const (
+	slowTime = 3
+	// rowLimit ends a row that hangs.
+	rowLimit = 15 * time.Minute
+)
 
 // runner runs rows on brokers. If a row fails or takes too long, the runner continues with the next one.
 type runner struct {
@@ -51,10 +54,14 @@ func (r *runner) all(ctx context.Context, chosen []row, take func(outcome)) {
 		}
 		if o.failed != nil {
 			r.logf("  failed: %v", o.failed)
-			for _, b := range r.brokers {
-				if err := r.revive(ctx, b); err != nil {
-					r.logf("  %v", err)
-				}
+		}
+		for _, b := range r.brokers {
+			var err error
+			if o.failed != nil {
+				err = r.revive(ctx, b)
+			}
+			if err = errors.Join(err, b.deleteKeptTopic(ctx)); err != nil {
+				r.logf("  %s: %v", b.name, err)
 			}
 		}
 		r.logf("  %.0f s", time.Since(began).Seconds())
@@ -67,21 +74,14 @@ func (r *runner) row(ctx context.Context, x row) (o outcome) {
 	ctx, cancel := context.WithTimeoutCause(ctx, rowLimit, fmt.Errorf("the row took more than %v", rowLimit))
 	defer cancel()
 	o.row = x
-	defer func() {
-		for _, b := range r.brokers {
-			if o.failed == nil {
-				o.failed = b.deleteKeptTopic(ctx)
-			}
-			b.keptTopic = "" // after a failure the topic stays, because perhaps the broker no longer responds
-		}
-	}()
 	turns := r.turns(x)
 	for _, turn := range turns {
 		if !x.noWarmUp && o.failed == nil {
 			o.failed = r.warmUp(ctx, x, turn, &o)
 		}
 	}
-	for began := time.Now(); o.failed == nil && !r.enough(o, time.Since(began)); {
+	least, extra := r.effortOf(x)
+	for end := time.Now(); o.failed == nil && (o.pairs < least || !o.decided() && time.Now().Before(end)); {
 		for _, turn := range turns {
 			r.awaitIdle(ctx)
 			got, err := r.turn(ctx, x, r.load, turn, "")
@@ -92,21 +92,23 @@ func (r *runner) row(ctx context.Context, x row) (o outcome) {
 				o.add(b.name, got[i]...)
 			}
 		}
-		o.pairs++
+		if o.pairs++; o.pairs == least {
+			end = time.Now().Add(extra)
+		}
 		slices.Reverse(turns) // A B, B A: neither always inherits what the other has left in the caches
 	}
 	return o
 }
 
-func (r *runner) enough(o outcome, spent time.Duration) bool {
-	least := r.pairs
+// effortOf returns the least number of pairs, and the time for further ones.
+func (e effort) effortOf(x row) (int, time.Duration) {
 	switch {
-	case o.row.once:
-		least = 1
-	case o.row.slow:
-		least = min(least, leastPairs)
+	case x.once:
+		return 1, 0
+	case x.slow:
+		return min(e.pairs, leastPairs), slowTime * e.time
 	}
-	return o.pairs >= least && (o.decided() || spent >= r.time)
+	return e.pairs, e.time
 }
 
 // turns returns the turns of a row in their order. A turn is a list of brokers that run the row at the same time. It
@@ -238,10 +240,6 @@ func (r *runner) revive(ctx context.Context, b *broker) error {
 		return nil
 	}
 	r.logf("  restarting %s", b.name)
-	if err := b.restart(ctx); err != nil {
-		if err = b.start(ctx); err != nil {
-			return fmt.Errorf("restart %s: %w", b.name, err)
-		}
-	}
-	return nil
+	_ = b.kill(ctx) // it may be dead already
+	return b.start(ctx)
 }

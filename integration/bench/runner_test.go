@@ -12,7 +12,7 @@ import (
 
 // testRunner returns a runner with three fake brokers. They have no address, so the runner never restarts them.
 func testRunner() *runner {
-	r := newRunner(nil, load{}, effort{pairs: 4, time: 22 * time.Second, warmUp: 10 * time.Second})
+	r := newRunner(nil, load{}, effort{pairs: 4, time: 6 * time.Second, warmUp: 10 * time.Second})
 	r.logf, r.idleLimit, r.cpuTime = func(string, ...any) {}, 0, func(...*broker) time.Duration { return 0 }
 	for _, name := range []string{blumfeld, apacheKafka, bareLoop} {
 		r.brokers = append(r.brokers, &broker{name: name})
