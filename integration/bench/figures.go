@@ -33,7 +33,7 @@ var (
 
 // Marks are figures without a value. The page shows their names beside the verdict.
 var (
-	notLevel   = figure{name: "not level after the warm-up"}
+	notWarm    = figure{name: "not fully warm"}
 	overloaded = figure{name: "overloaded"}
 )
 

@@ -31,15 +31,15 @@ type runner struct {
 	brokers []*broker // ours, then the other side and the bare loop, if there are any
 	load    load
 	effort
-	logf    func(format string, args ...any) // reports the progress
-	cpuTime func(...*broker) time.Duration
+	logf        func(format string, args ...any) // reports the progress
+	compileTime func(*broker) time.Duration
 
 	idleLimit time.Duration // maximum time for the brokers to finish work after a run, such as deletions and compilation
 }
 
 // newRunner returns a runner that reports its progress on standard error.
 func newRunner(brokers []*broker, l load, e effort) *runner {
-	return &runner{brokers: brokers, load: l, effort: e, idleLimit: 3 * time.Second, cpuTime: cpuTimeOfAll,
+	return &runner{brokers: brokers, load: l, effort: e, idleLimit: 3 * time.Second, compileTime: compileTime,
 		logf: func(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }}
 }
 
@@ -153,7 +153,7 @@ func (r *runner) turn(ctx context.Context, x row, l load, turn []*broker, phase 
 }
 
 // warmUp runs a row on the brokers of a turn, and drops the figures. It repeats the row on Apache Kafka, whose JVM at first interprets its code,
-// until it is level. If this takes too long, the row gets a mark.
+// until it is warm. If this takes too long, the row gets a mark.
 func (r *runner) warmUp(ctx context.Context, x row, turn []*broker, o *outcome) error {
 	r.awaitIdle(ctx)
 	short := r.load
@@ -163,18 +163,15 @@ func (r *runner) warmUp(ctx context.Context, x row, turn []*broker, o *outcome) 
 		_, err := r.turn(ctx, x, short, turn, ", warm-up")
 		return err
 	}
-	var runs []warmUpRun
-	for began := time.Now(); !level(runs); {
+	began, seen := time.Now(), []compiled{{0, r.compileTime(turn[i])}}
+	for ; !warm(seen); seen = append(seen, compiled{time.Since(began), r.compileTime(turn[i])}) {
 		if time.Since(began) >= r.effort.warmUp {
-			o.add(apacheKafka, measured{figure: notLevel})
+			o.add(apacheKafka, measured{figure: notWarm})
 			break
 		}
-		before := r.cpuTime(turn[i])
-		got, err := r.turn(ctx, x, short, turn, ", warm-up")
-		if err != nil {
+		if _, err := r.turn(ctx, x, short, turn, ", warm-up"); err != nil {
 			return err
 		}
-		runs = append(runs, warmUpRun{time.Since(began), got[i][0], r.cpuTime(turn[i]) - before})
 	}
 	return nil
 }
@@ -196,13 +193,13 @@ func (r *runner) awaitIdle(ctx context.Context) {
 		processes, limit = 2*nodes, 3*r.idleLimit
 	}
 	began := time.Now()
-	for last := r.cpuTime(r.brokers...); time.Since(began) < limit; {
+	for last := r.cpuTime(); time.Since(began) < limit; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(window):
 		}
-		now := r.cpuTime(r.brokers...)
+		now := r.cpuTime()
 		if now-last <= busy*time.Duration(processes) {
 			return
 		}
@@ -210,9 +207,9 @@ func (r *runner) awaitIdle(ctx context.Context) {
 	}
 }
 
-// cpuTimeOfAll returns the CPU time of some brokers. It skips a dead broker, because the next run reports it.
-func cpuTimeOfAll(brokers ...*broker) (sum time.Duration) {
-	for _, b := range brokers {
+// cpuTime returns the CPU time of all brokers. It skips a dead broker, because the next run reports it.
+func (r *runner) cpuTime() (sum time.Duration) {
+	for _, b := range r.brokers {
 		if u, err := b.usage(); err == nil {
 			sum += u.CPU
 		}

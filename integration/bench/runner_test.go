@@ -13,7 +13,7 @@ import (
 // testRunner returns a runner with three fake brokers. They have no address, so the runner never restarts them.
 func testRunner() *runner {
 	r := newRunner(nil, load{}, effort{pairs: 4, time: 6 * time.Second, warmUp: 10 * time.Second})
-	r.logf, r.idleLimit, r.cpuTime = func(string, ...any) {}, 0, func(...*broker) time.Duration { return 0 }
+	r.logf, r.idleLimit = func(string, ...any) {}, 0
 	for _, name := range []string{blumfeld, apacheKafka, bareLoop} {
 		r.brokers = append(r.brokers, &broker{name: name})
 	}
@@ -28,16 +28,17 @@ func TestRunnerTurns(t *testing.T) {
 		name   string
 		row    row
 		costs  []float64 // of Apache Kafka's runs, and the last one repeats; the runs of the other brokers cost 1
+		cold   int       // runs in which its compilers are busy
 		want   string
 		remark string
 	}{
-		{"warm-up until the cost is level", row{}, []float64{10, 5, 4, 3.9}, "B KKKKK BKKBBKKB", "ahead"},
-		{"never level", row{}, []float64{9, 8, 7, 6, 5}, "B KKKKK BKKBBKKB", "ahead (Apache Kafka not level after the warm-up)"},
-		{"with the bare loop", row{floor: true}, []float64{2}, "B KKKK l BKllKBBKllKB", "ahead"},
-		{"behind", row{noWarmUp: true}, []float64{0.5}, "BKKBBKKB", "behind"},
-		{"slow", row{noWarmUp: true, slow: true}, []float64{2}, "BKKBBK", "ahead"},
-		{"more pairs until it is decided", row{noWarmUp: true}, []float64{1.5, 3, 2}, "BKKBBKKBBK", "ahead"},
-		{"until its time is over", row{noWarmUp: true}, []float64{0.5, 2, 1}, "BKKBBKKBBKKB", "undecided"},
+		{"warm-up until the compilers rest", row{}, []float64{2}, 2, "B KKKK BKKBBKKB", "ahead"},
+		{"never warm", row{}, []float64{2}, 9, "B KKKKK BKKBBKKB", "ahead (Apache Kafka not fully warm)"},
+		{"with the bare loop", row{floor: true}, []float64{2}, 0, "B KK l BKllKBBKllKB", "ahead"},
+		{"behind", row{noWarmUp: true}, []float64{0.5}, 0, "BKKBBKKB", "behind"},
+		{"slow", row{noWarmUp: true, slow: true}, []float64{2}, 0, "BKKBBK", "ahead"},
+		{"more pairs until it is decided", row{noWarmUp: true}, []float64{1.5, 3, 2}, 0, "BKKBBKKBBK", "ahead"},
+		{"until its time is over", row{noWarmUp: true}, []float64{0.5, 2, 1}, 0, "BKKBBKKBBKKB", "undecided"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			order, x := "", c.row
@@ -49,7 +50,11 @@ func TestRunnerTurns(t *testing.T) {
 				order += initial[b.name]
 				return []measured{{cpuPerGiB, cost}}, sleep(ctx, 2*time.Second)
 			}
-			o := testRunner().row(t.Context(), x)
+			r := testRunner()
+			r.compileTime = func(*broker) time.Duration {
+				return time.Duration(min(strings.Count(order, "K"), c.cold)) * time.Second
+			}
+			o := r.row(t.Context(), x)
 			if want := strings.ReplaceAll(c.want, " ", ""); order != want || o.failed != nil {
 				t.Errorf("%s: the runs were %s, want %s; error: %v", c.name, order, want, o.failed)
 			}

@@ -1,49 +1,52 @@
 package main
 
 import (
-	"cmp"
+	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 )
 
 const (
 	// warmUpLimit is the longest warm-up for one row.
 	warmUpLimit = 2 * time.Minute
-	// leastWarmUp gives a JIT compiler the time to show in the figures, however short the runs are.
-	leastWarmUp = 8 * time.Second
-	// levelGain is by how much a run must beat all earlier ones to show that the broker still warms up.
-	levelGain = 1.05
+	// A JVM is warm if its compilers have used at most warmShare of one CPU during the last warmWindow.
+	warmWindow, warmShare = 4 * time.Second, 0.08
 )
 
-// warmUpRun is one run of a warm-up.
-type warmUpRun struct {
-	ended time.Duration // since the warm-up began
-	first measured
-	cpu   time.Duration // with that of the JIT compiler
-}
+// compiled is the CPU time of a JVM's compilers at some time of a warm-up.
+type compiled struct{ at, cpu time.Duration }
 
-// level reports whether a warm-up may end: in its last third, and in at least the last two runs, neither the first figure nor the CPU time was
-// clearly better than in all runs before. The window grows with the warm-up, because a JVM that has climbed for a minute gains little from one
-// run to the next. The comparison is with the best earlier run, because one slow run in a climb is only noise.
-func level(runs []warmUpRun) bool {
-	n := len(runs)
-	if n < 3 || runs[n-1].ended < leastWarmUp {
-		return false
-	}
-	window := slices.IndexFunc(runs, func(r warmUpRun) bool { return r.ended > runs[n-1].ended*2/3 })
-	window = max(1, min(window, n-2))
-	gained := func(cost func(warmUpRun) float64) bool {
-		best := func(runs []warmUpRun) float64 {
-			return cost(slices.MinFunc(runs, func(a, b warmUpRun) int { return cmp.Compare(cost(a), cost(b)) }))
+// warm reports whether a warm-up may end. The figures cannot tell: one slow run hides a long climb.
+func warm(seen []compiled) bool {
+	last := seen[len(seen)-1]
+	for _, first := range slices.Backward(seen) {
+		if window := last.at - first.at; window >= warmWindow {
+			return float64(last.cpu-first.cpu) <= warmShare*float64(window)
 		}
-		return levelGain*best(runs[window:]) < best(runs[:window])
 	}
-	return !gained(warmUpRun.firstCost) && !gained(func(r warmUpRun) float64 { return r.cpu.Seconds() })
+	return false
 }
 
-func (r warmUpRun) firstCost() float64 {
-	if r.first.direction == higherIsBetter {
-		return 1 / r.first.value
+// compileTime returns the mean for the JVMs of a cluster, and adds those of the companions.
+func compileTime(b *broker) (sum time.Duration) {
+	threads, _ := filepath.Glob("/proc/" + strconv.Itoa(b.pid) + "/task/*") // the pattern is valid
+	for _, thread := range threads {
+		// HotSpot names them "C1 CompilerThread0" and so on. A thread that has just ended is none of them.
+		if name, _ := os.ReadFile(thread + "/comm"); strings.Contains(string(name), " Compiler") {
+			stat, _ := os.ReadFile(thread + "/schedstat")
+			running, _, _ := strings.Cut(string(stat), " ")
+			ns, _ := strconv.ParseInt(running, 10, 64)
+			sum += time.Duration(ns)
+		}
 	}
-	return r.first.value
+	for _, n := range b.nodes {
+		sum += compileTime(n) / time.Duration(len(b.nodes))
+	}
+	for _, c := range b.companions {
+		sum += compileTime(c)
+	}
+	return sum
 }
