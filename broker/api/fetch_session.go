@@ -66,8 +66,9 @@ type fetchSession struct {
 	id       int32
 	owner    string // the principal; for all others the session does not exist
 	usesIDs  bool
-	lastUsed time.Time // guarded by FetchSessions.mu
-	counted  int       // this session's part of FetchSessions.partitions; guarded by FetchSessions.mu
+	lastUsed time.Time     // guarded by FetchSessions.mu
+	maxWait  time.Duration // of the last request, which may wait so long; guarded by FetchSessions.mu
+	counted  int           // this session's part of FetchSessions.partitions; guarded by FetchSessions.mu
 
 	mu    sync.Mutex
 	epoch int32 // the epoch of the next request
@@ -175,7 +176,7 @@ func (c *FetchSessions) begin(o *fetchOp, in *kmsg.FetchRequest) error {
 		return nil
 	}
 	now := c.now()
-	if !c.touch(s, now) {
+	if !c.touch(s, in, now) {
 		return kerr.FetchSessionIDNotFound
 	}
 	o.session, o.epoch, o.wanted = s, s.epoch, s.wanted(now, image)
@@ -192,7 +193,7 @@ func nextEpoch(e int32) int32 {
 // touch updates the time of the last use and the size of s. The caller holds s.mu.
 // touch returns false if s was removed, or if s has grown and the cache has no room for
 // the new partitions. The client must then begin again with a full request.
-func (c *FetchSessions) touch(s *fetchSession, now time.Time) bool {
+func (c *FetchSessions) touch(s *fetchSession, in *kmsg.FetchRequest, now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.sessions[s.id] != s {
@@ -203,8 +204,13 @@ func (c *FetchSessions) touch(s *fetchSession, now time.Time) bool {
 		return false
 	}
 	c.partitions += s.size - s.counted
-	s.counted, s.lastUsed = s.size, now
+	s.use(in, now)
 	return true
+}
+
+// use notes a request. The caller holds FetchSessions.mu.
+func (s *fetchSession) use(in *kmsg.FetchRequest, now time.Time) {
+	s.counted, s.lastUsed, s.maxWait = s.size, now, time.Duration(max(in.MaxWaitMillis, 0))*time.Millisecond
 }
 
 func (c *FetchSessions) drop(id int32, principal string) {
@@ -248,7 +254,7 @@ func (c *FetchSessions) open(principal string, in *kmsg.FetchRequest, scope fetc
 	for s.id == 0 || c.sessions[s.id] != nil {
 		s.id = rand.Int32N(math.MaxInt32) + 1
 	}
-	s.lastUsed, s.counted = now, s.size
+	s.use(in, now)
 	c.sessions[s.id] = s
 	c.partitions += s.size
 	return s
@@ -261,7 +267,7 @@ func (c *FetchSessions) sweep(now time.Time) {
 	}
 	c.swept = now
 	for _, s := range c.sessions {
-		if now.Sub(s.lastUsed) >= abandonedAfter {
+		if now.Sub(s.lastUsed) >= s.maxWait+abandonedAfter {
 			c.remove(s)
 		}
 	}

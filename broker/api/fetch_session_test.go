@@ -130,3 +130,20 @@ func TestAbandonedSessionsEnd(t *testing.T) {
 	equal(t, "error of the session in use", code(next(used)), 0)
 	equal(t, "error of the abandoned session", code(next(abandoned)), kerr.FetchSessionIDNotFound.Code)
 }
+
+func TestSessionOfAWaitingFetchStays(t *testing.T) {
+	f := newFixture(t)
+	now := time.Now()
+	f.Sessions.now = func() time.Time { return now }
+	s := openSession(t, f, 2)
+	req := sessionRequest(s.id, s.epoch, "t", 1)
+	req.MaxWaitMillis = int32(time.Hour.Milliseconds())
+	if _, _, err := begin(f, req); err != nil {
+		t.Fatal(err)
+	}
+	for _, stays := range []bool{true, false} {
+		now = now.Add(time.Hour)
+		openSession(t, f, 2)
+		equal(t, "the session stays", f.Sessions.sessions[s.id] == s, stays)
+	}
+}
