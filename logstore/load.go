@@ -299,10 +299,16 @@ func (l *Log) listSegments(f *folder) (segments, needTxnIndex []*segment, err er
 	return segments, needTxnIndex, nil
 }
 
+// maxBlockBytes is the most that a file system adds to a file by rounding. It is the record size of ZFS.
+const maxBlockBytes = 128 << 10
+
 func (l *Log) foundSegment(f *folder, file segmentFile) *segment {
 	s := newSegment(l, l.path, file.base)
 	s.size, s.modTime = min(file.Size, math.MaxInt32), file.ModTime.UnixMilli()
 	s.created, s.allocated, s.trustedFrom = s.modTime, s.size, s.size
+	if s.size <= maxBareBytes && file.Allocated > s.size+maxBlockBytes {
+		s.allocated = file.Allocated // so the segment is not bare, and a recovery frees the blocks
+	}
 	if f.has(s.base, indexSuffix) {
 		s.offsets.Found()
 	}

@@ -163,8 +163,8 @@ func (l *Log) recoverSegment(s *segment, point int64, callerSyncs bool) (truncat
 	if valid < s.size && s.next < l.mustReach {
 		return true, nil // the caller refuses the log, and the batches behind the damage stay
 	}
-	// Truncate even if all batches are valid: blocks may be preallocated after the end, unless the file is small.
-	if truncated = valid < s.size; truncated || !bare || cfg.Preallocate {
+	// Truncate even if all batches are valid: blocks may be preallocated after the end, unless the segment is bare.
+	if truncated = valid < s.size; truncated || !bare {
 		if err := h.f.Truncate(valid); err != nil {
 			return false, err
 		}

@@ -102,6 +102,8 @@ func (OS) Stat(name string) (Info, error) {
 		Changed: st.Ctim.Nano(),
 		Inode:   uint64(st.Ino),
 		Device:  uint64(st.Dev),
+
+		Allocated: st.Blocks * 512, // the unit does not depend on the file system
 	}, nil
 }
 

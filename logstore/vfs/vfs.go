@@ -142,6 +142,7 @@ type Info struct {
 	// Changed gets a new value when the contents, the names in a folder or the permissions change. No program can set it (ctime).
 	Changed       int64
 	Inode, Device uint64
+	Allocated     int64 // bytes of the file's blocks, with preallocated ones; 0 if unknown
 }
 
 // Space is the size and the free space of a file system, in bytes.
