@@ -125,6 +125,7 @@ func (d *Dir) openIn(folder string, tp topicPartition, topicID [16]byte, cfg Con
 func (d *Dir) loadOpening(l *Log, r *slot, folder string, whole bool) error {
 	topicID := l.topicID
 	err := l.load(d.cleanShutdown, whole)
+	l.idIsRead = false
 	claims := !whole && folder == l.tp.name() && IsTransient(err)
 	if err != nil {
 		l.closeFiles()

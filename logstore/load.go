@@ -219,7 +219,6 @@ func (l *Log) loadEmpty(start int64) error {
 // loadTopicID compares the topic id that the caller expects with the id in the folder.
 func (l *Log) loadTopicID(entries []vfs.Entry, whole bool) error {
 	if l.noteIDFile(); l.idIsRead {
-		l.idIsRead = false
 		return nil
 	}
 	have, err := readPartitionMetadata(l.dir.fs, l.file(partitionMetadataFile))
@@ -306,7 +305,7 @@ func (l *Log) foundSegment(f *folder, file segmentFile) *segment {
 	s := newSegment(l, l.path, file.base)
 	s.size, s.modTime = min(file.Size, math.MaxInt32), file.ModTime.UnixMilli()
 	s.created, s.allocated, s.trustedFrom = s.modTime, s.size, s.size
-	if s.size <= maxBareBytes && file.Allocated > s.size+maxBlockBytes {
+	if !f.clean && s.size <= maxBareBytes && file.Allocated > s.size+maxBlockBytes {
 		s.allocated = file.Allocated // so the segment is not bare, and a recovery frees the blocks
 	}
 	if f.has(s.base, indexSuffix) {

@@ -37,7 +37,7 @@ type Log struct {
 	cancelClean   atomic.Pointer[context.CancelFunc] // cancels the running cleaning
 	uncleanable   atomic.Bool                        // no cleaning until the log is opened again; see also suspendSwap
 	cleanDue      atomic.Bool                        // see Cleaning
-	idIsRead      bool                               // until `load` has used it; see OpenFound
+	idIsRead      bool                               // only during the first `load`; see OpenFound
 	lastFlush     atomic.Int64                       // time of the last flush, ms
 
 	usage  usage // see sleep.go
