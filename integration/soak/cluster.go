@@ -36,6 +36,7 @@ func settings() []string {
 		transactional.id.expiration.ms=60000 transaction.remove.expired.transaction.cleanup.interval.ms=10000
 		transaction.abort.timed.out.transaction.cleanup.interval.ms=1000
 		log.roll.ms=60000 log.retention.ms=240000 log.retention.check.interval.ms=5000 log.cleaner.delete.retention.ms=60000
+		log.cleaner.max.compaction.lag.ms=120000
 		offsets.topic.num.partitions=12 share.coordinator.state.topic.num.partitions=12
 		share.coordinator.state.topic.segment.bytes=1048576 share.coordinator.state.topic.prune.interval.ms=30000
 		blumfeld.tier.upload.ms=30000 remote.log.manager.task.interval.ms=5000`)...)
