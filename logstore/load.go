@@ -298,7 +298,7 @@ func (l *Log) listSegments(f *folder) (segments, needTxnIndex []*segment, err er
 	return segments, needTxnIndex, nil
 }
 
-// maxBlockBytes is the most that a file system adds to a file by rounding. It is the record size of ZFS.
+// maxBlockBytes is the default record size of ZFS. Where a file system rounds up further, a kill only costs index files.
 const maxBlockBytes = 128 << 10
 
 func (l *Log) foundSegment(f *folder, file segmentFile) *segment {

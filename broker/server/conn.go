@@ -70,7 +70,7 @@ type conn struct {
 	readStep func(fd uintptr) bool // the method tryRead; kept here, because a new method value for each read would cost an allocation
 	readN    int                   // number of bytes that the last readStep has read
 	streak   uint                  // reads since the last wait for bytes; see yieldEvery
-	lags     bool                  // the last response had many records without a wait, so the next one may come from the disk
+	backlog  bool                  // the last response had many records without a wait, so the next one may come from the disk
 	readErr  error                 // error of the last readStep
 	reserved reservation           // memory that is reserved for the frame that is being read
 	response responseMemory
@@ -316,7 +316,7 @@ func (c *conn) fill() error {
 		return io.EOF
 	}
 	c.in.filled(c.readN)
-	if c.streak++; c.streak%yieldEvery == 2 || c.streak == 1 && c.lags {
+	if c.streak++; c.streak%yieldEvery == 2 || c.streak == 1 && c.backlog {
 		runtime.Gosched()
 	}
 	return nil
@@ -417,7 +417,7 @@ func (c *conn) refuse(waits context.Context, err error) error {
 // deliver encodes a response immediately if the response is ready and no earlier response waits. Otherwise it
 // passes the response to the writer.
 func (c *conn) deliver(waits context.Context, q pendingResponse) error {
-	c.lags = recordBytes(q.reply) > copyBelow
+	c.backlog = recordBytes(q.reply) > copyBelow
 	if c.outstanding.Load() == 0 && q.reply.Wait == nil {
 		defer c.done(q)
 		return c.respond(q)
