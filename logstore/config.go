@@ -34,7 +34,7 @@ type Config struct {
 	LogAppendTime        bool    // message.timestamp.type is LogAppendTime
 	TimestampBeforeMaxMs int64   // message.timestamp.before.max.ms
 	TimestampAfterMaxMs  int64   // message.timestamp.after.max.ms
-	Preallocate          bool    // preallocate: a new segment gets all its blocks when it is created
+	Preallocate          bool    // preallocate: a segment of at most maxPreallocation gets all its blocks at once
 
 	Tiered bool // remote.storage.enable: the leader applies retention by moving the log start
 	// Compression is the codec and level of compression.type. nil means "producer": each batch keeps its codec.

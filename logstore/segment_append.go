@@ -99,7 +99,7 @@ func preallocation(pos, n, allocated int64, cfg *Config) int64 {
 	if end <= allocated {
 		return allocated
 	}
-	if cfg.Preallocate {
+	if cfg.Preallocate && cfg.SegmentBytes <= maxPreallocation {
 		return max(end, int64(cfg.SegmentBytes))
 	}
 	if end < from {

@@ -50,7 +50,7 @@ var (
 	LogSegmentDeleteDelayMs = brokerKey[int64]("log.segment.delete.delay.ms", "60000", atLeast(0), High, ClusterWide,
 		"The time between the deletion of a segment and the removal of its files, in milliseconds.")
 	LogPreallocate = brokerKey[bool]("log.preallocate", "false", Rule{}, Medium, ClusterWide,
-		"Whether the broker reserves the full size of a segment file when it creates the file.")
+		"Whether a segment of at most 64 MiB reserves its full size at once. Other segments reserve blocks as they grow.")
 	LogMessageTimestampType = brokerKey[string]("log.message.timestamp.type", "CreateTime", oneOf("CreateTime", "LogAppendTime"), Medium, ClusterWide,
 		"The source of a record's timestamp: the producer (CreateTime) or the broker (LogAppendTime).")
 	LogMessageTimestampBeforeMaxMs = brokerKey[int64]("log.message.timestamp.before.max.ms", "9223372036854775807", atLeast(0), Medium, ClusterWide,

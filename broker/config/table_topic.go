@@ -50,7 +50,7 @@ var (
 	TopicCompressionZstdLevel = topicKey[int]("compression.zstd.level", "3", between(-131072, 22), Medium,
 		"The compression level when the broker compresses with zstd: -131072 to 22.", from(CompressionZstdLevel))
 	TopicPreallocate = topicKey[bool]("preallocate", "false", Rule{}, Medium,
-		"Whether the broker reserves the full size of a segment file when it creates the file.", from(LogPreallocate))
+		"Whether a segment of at most 64 MiB reserves its full size at once. Other segments reserve blocks as they grow.", from(LogPreallocate))
 	TopicMessageTimestampType = topicKey[string]("message.timestamp.type", "CreateTime", oneOf("CreateTime", "LogAppendTime"), Medium,
 		"The source of a record's timestamp: the producer (CreateTime) or the broker (LogAppendTime).", from(LogMessageTimestampType))
 	TopicMessageTimestampBeforeMaxMs = topicKey[int64]("message.timestamp.before.max.ms", "9223372036854775807", atLeast(0), Medium,
