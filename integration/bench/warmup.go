@@ -11,7 +11,7 @@ import (
 
 const (
 	// warmUpLimit is the longest warm-up for one row.
-	warmUpLimit = 2 * time.Minute
+	warmUpLimit = 4 * time.Minute
 	// A JVM is warm if its compilers have used at most warmShare of one CPU during the last warmWindow.
 	warmWindow, warmShare = 4 * time.Second, 0.08
 )
