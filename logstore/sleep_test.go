@@ -426,3 +426,23 @@ func (h *history) checkSummary(mem *vfs.Mem) {
 		h.t.Errorf("with its summary the log is\n\t%s\nand without it\n\t%s", got, want)
 	}
 }
+
+// The id that Logs has read stands only for the first load, also if that load creates the folder.
+func TestWakeAfterOpenFoundChecksTopicID(t *testing.T) {
+	mem := vfs.NewMem(nil)
+	d := sure(openSummarizing(t, mem))
+	defer d.Close()
+	l := sure(d.OpenFound(FoundLog{Topic: "t", TopicID: testTopicID}, sleepConfig()))
+	appendValues(l, 1)
+	for range 3 {
+		d.SleepIdle()
+		must(t, d.Checkpoint())
+	}
+	if !l.Asleep() {
+		t.Fatal("the idle log stays awake")
+	}
+	must(t, d.writeFile(l.file(partitionMetadataFile), formatPartitionMetadata(uuid{9})))
+	if _, short := errors.AsType[*Shortfall](errOf(l.AppendAsLeader(records(1, startMs, "v"), 0))); !short {
+		t.Error("the log takes records into the folder of another topic")
+	}
+}
