@@ -21,6 +21,9 @@ func preallocate(fd int, off, n int64) error {
 	return unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, off, n)
 }
 
+// widenReadAhead doubles how far the kernel reads ahead of a sequential reader. It is only advice.
+func widenReadAhead(fd int) { _ = unix.Fadvise(fd, 0, 0, unix.FADV_SEQUENTIAL) }
+
 // resident reports whether mapped memory is in RAM. It uses mincore. The memory p begins at a page boundary.
 func resident(p []byte, page int64) bool {
 	var pages [1024]byte // lowest bit: the page is in memory

@@ -29,5 +29,8 @@ func blockSize(st *unix.Statfs_t) int64 { return int64(st.Bsize) }
 // preallocate does nothing, because no portable call allocates blocks without a change of the file length.
 func preallocate(int, int64, int64) error { return nil }
 
+// widenReadAhead does nothing, because not all systems have posix_fadvise.
+func widenReadAhead(int) {}
+
 // resident returns false, because not all systems have mincore.
 func resident([]byte, int64) bool { return false }

@@ -236,6 +236,7 @@ func (f *osFile) Map(n int64) (Mapping, error) {
 	if err != nil {
 		return nil, f.pathError("mmap", err)
 	}
+	widenReadAhead(f.fd) // only large reads need a mapping
 	return &osMapping{p: p}, nil
 }
 
