@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"math"
+	"time"
 
 	"blumfeld/logstore/vfs"
 )
@@ -37,6 +38,35 @@ func (l *Log) flushDue(cfg *Config, offset int64) bool {
 	}
 	point := l.recoveryPoint.Load()
 	return point < offset && l.logEnd.Load()-point >= cfg.FlushMessages
+}
+
+// AwaitsFlush reports whether flush.messages requires a flush before the records below `end` are committed. If so,
+// only those below `flushed` may be.
+func (l *Log) AwaitsFlush(end int64) (flushed int64, awaits bool) {
+	flushed = l.recoveryPoint.Load()
+	if end-flushed < l.cfg.Load().FlushMessages || !l.hold() { // a sleeping log is flushed
+		return flushed, false
+	}
+	defer l.release()
+	_, written := l.active().extent() // the recovery point does not pass a gap at the log end
+	return flushed, flushed < written
+}
+
+// flushSoonDelay is long enough that a writer which waits for its own flush usually leaves FlushSoon nothing to do.
+const flushSoonDelay = 100 * time.Millisecond
+
+// FlushSoon flushes the current records in the background and then calls `done`, also after a failure. It does
+// nothing while an earlier call is pending.
+func (l *Log) FlushSoon(done func()) {
+	if l.online() != nil || l.flushPending.Swap(true) {
+		return
+	}
+	end := l.logEnd.Load()
+	l.dir.worker.add(flushSoonDelay, func() {
+		_ = l.flushTo(end) // `failed` has handled the error, and AwaitsFlush stays true
+		l.flushPending.Store(false)
+		done()
+	})
 }
 
 // flushIfMany flushes if flush.messages records were appended since the last flush.

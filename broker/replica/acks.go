@@ -67,15 +67,6 @@ func (p *Partition) committed(a Appended) bool {
 	return p.Log().Offsets().HighWatermark > a.LastOffset && p.State().LeaderEpoch == a.LeaderEpoch
 }
 
-// waitFlushed waits until the batch is on disk, if flush.messages asks for that. It holds no lock, so other appends can
-// continue during the flush. One more flush is then enough for the batches of all these appends.
-func (p *Partition) waitFlushed(a Appended) error {
-	if !a.FlushDue {
-		return nil
-	}
-	return p.onLog(func(log *logstore.Log) error { return log.FlushTo(a.LastOffset + 1) })
-}
-
 func (p *Partition) waitCommitted(ctx context.Context, a Appended) error {
 	if p.committed(a) {
 		return nil

@@ -4,7 +4,9 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"blumfeld/logstore"
@@ -28,6 +30,9 @@ func TestNoLockHeldDuringSync(t *testing.T) {
 	c.FlushMessages = 1
 	p := openPartition(t, d, c)
 	apply(t, p, state(self, 0, self))
+	if err := p.waitFlushed(mustAppend(t, p)); err != nil {
+		t.Fatal(err)
+	}
 	slow.Store(true)
 	first := mustAppend(t, p)
 	if !first.FlushDue {
@@ -50,10 +55,55 @@ func TestNoLockHeldDuringSync(t *testing.T) {
 	} else {
 		r.Slice.Release()
 	}
-	apply(t, p, state(self, 1, self))
+	apply(t, p, state(self, 1, self, self+1))
 	close(disk)
 	waiting.Wait()
 	if err := d.Close(); err != nil {
 		t.Error(err)
+	}
+}
+
+// With flush.messages=1, consumers see a record after its flush, whoever causes the flush.
+func TestRecordIsVisibleAfterFlush(t *testing.T) {
+	for name, flush := range map[string]func(*testing.T, *Partition, Appended){
+		"the writer waits": func(t *testing.T, p *Partition, a Appended) {
+			if err := p.waitFlushed(a); err != nil {
+				t.Fatal(err)
+			}
+		},
+		"nobody waits":       func(*testing.T, *Partition, Appended) { time.Sleep(time.Second) },
+		"a new leader epoch": func(t *testing.T, p *Partition, _ Appended) { apply(t, p, state(self, 1, self)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var exhausted atomic.Bool
+				d := openDir(t, vfs.Inject(vfs.NewMem(time.Now), func(op vfs.Op) error {
+					if exhausted.Load() && op.Kind == vfs.OpOpen {
+						return syscall.EMFILE
+					}
+					return nil
+				}))
+				defer d.Close()
+				c := logstore.DefaultConfig()
+				c.FlushMessages = 1
+				p := openPartition(t, d, c)
+				apply(t, p, state(self, 0, self))
+				a := mustAppend(t, p)
+				consumer := NewWaiter(1)
+				p.Register(consumer)
+
+				exhausted.Store(true)
+				time.Sleep(time.Minute)
+				if got := p.Offsets().HighWatermark; got != 0 {
+					t.Fatalf("high watermark %d while every flush fails, want 0", got)
+				}
+				exhausted.Store(false)
+				flush(t, p, a)
+				if got := p.Offsets().HighWatermark; got != a.LastOffset+1 {
+					t.Fatalf("high watermark %d after the flush, want %d", got, a.LastOffset+1)
+				}
+				<-consumer.Ready()
+			})
+		})
 	}
 }

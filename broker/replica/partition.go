@@ -131,6 +131,7 @@ func (p *Partition) apply(s *metadata.PartitionState) error {
 	p.following.Lock()
 	defer p.following.Unlock()
 	if s.Leader == p.nodeID && s.LeaderEpoch > p.State().LeaderEpoch {
+		p.flushBeforeLeading(s)
 		if latest, _ := p.Log().LatestEpoch(); latest > s.LeaderEpoch { // only then does `lead` change a file
 			_ = p.Log().PrepareWrite() // `lead` gets the error too
 		}
@@ -364,7 +365,7 @@ func (p *Partition) advanceLocked(bytes int64) {
 	p.unsettle()
 	p.start.notify()
 	at := p.Log().Offsets()
-	hw := p.replicas.HighWatermark(at.LogEnd, at.HighWatermark)
+	hw := p.replicas.HighWatermark(p.confirmedEnd(at.LogEnd), at.HighWatermark)
 	if hw > at.HighWatermark {
 		p.Log().SetHighWatermark(hw)
 		p.commits.release(hw)
