@@ -19,6 +19,7 @@ import (
 	"blumfeld/broker/throttle"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/lib/background"
 )
 
@@ -45,6 +46,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	site.checkAnnounced(ctx, n.Network, n.Logger)
 	deps := n.brokerDeps(brokers, p, c)
 	schemas := n.addRegistry(deps, brokers)
+	deps.Operations[rpc.FlushMarkers] = c.Flusher.Serve
 	n.addTier(deps, live)
 	n.addSnapshots(deps, live)
 	n.reportTier(deps)

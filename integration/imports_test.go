@@ -67,10 +67,10 @@ var allowed = map[string][]string{
 	"internal/lib/units":          {},
 	"internal/lib/system":         {},
 	"internal/version":            {},
-	"broker/api":                  {"internal/clientmetrics", "internal/clientmetrics/collector", "internal/lineage", "internal/replication", "internal/tier/uploader", "internal/fault/injector", "internal/fault", "internal/doctor/evidence", "internal/doctor", "broker/config", "broker/internal/pace", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/kafka/listoffsets", "internal/kafka/rpc", "internal/status/degraded", "internal/version", "internal/kafka/wire", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
-	"broker/replica":              {"internal/lineage", "internal/replication", "internal/tier", "internal/doctor/writetimes", "broker/replica/follow", "broker/replica/isr", "controller/metadata", "logstore", "protocol/batch"},
-	"broker/offsetlog":            {"broker/replica", "controller/group", "controller/metadata", "logstore", "protocol/batch"},                        // offsetlog stores the committed offsets of groups in partitions
-	"broker/markers":              {"broker/peer", "broker/replica", "controller/group", "controller/metadata", "controller/store", "controller/txn"}, // markers writes the end of a transaction to partitions and groups
+	"broker/api":                  {"internal/decision", "internal/clientmetrics", "internal/clientmetrics/collector", "internal/lineage", "internal/replication", "internal/tier/uploader", "internal/fault/injector", "internal/fault", "internal/doctor/evidence", "internal/doctor", "broker/config", "broker/internal/pace", "broker/replica", "broker/share", "broker/share/coordinator", "broker/share/leader", "broker/share/router", "broker/share/state", "broker/throttle", "controller", "controller/group", "controller/group/streams", "controller/liveness", "controller/metadata", "controller/txn", "internal/kafka/listoffsets", "internal/kafka/rpc", "internal/status/degraded", "internal/version", "internal/kafka/wire", "protocol", "protocol/batch", "security/acl", "security/quota", "security/sasl", "security/token"},
+	"broker/replica":              {"internal/decision", "internal/lineage", "internal/replication", "internal/tier", "internal/doctor/writetimes", "broker/replica/follow", "broker/replica/isr", "controller/metadata", "logstore", "protocol/batch"},
+	"broker/offsetlog":            {"broker/replica", "controller/group", "controller/metadata", "logstore", "protocol/batch"},                                                                                          // offsetlog stores the committed offsets of groups in partitions
+	"broker/markers":              {"internal/decision", "internal/kafka/rpc", "internal/kafka/wire", "broker/peer", "broker/replica", "controller/group", "controller/metadata", "controller/store", "controller/txn"}, // markers writes the end of a transaction to partitions and groups
 	"broker/config":               {"internal/bucket", "internal/lib/spelling", "internal/lib/textfile", "security/acl", "security/certs", "security/jaas", "security/login", "security/oauth", "security/quota", "security/sasl", "security/token"},
 	"broker/config/provider":      {"broker/config", "internal/lib/textfile"}, // apart from config, which reads no files: only cli may resolve placeholders
 	"broker/network":              {},
@@ -108,6 +108,7 @@ var allowed = map[string][]string{
 	// The pure parts of replication: the rules for the log of a follower, and the leader's view of its followers.
 	"broker/replica/follow": {},
 	"broker/replica/isr":    {},
+	"internal/decision":     {},
 	"internal/lineage":      {},
 	"internal/replication":  {"broker/replica/follow", "controller/metadata", "internal/kafka/wire", "internal/lineage", "internal/tier", "logstore", "protocol/batch"}, // only for their types
 	// schema decodes the values of producers that use a schema registry.
@@ -162,7 +163,7 @@ var allowed = map[string][]string{
 	"controller/group/grouptest": {"controller/group/membership", "integration/script"},
 	"controller/liveness":        {"internal/status/degraded", "internal/kafka/wire"}, // liveness decides which brokers are alive; it uses no clock and no network
 	"controller/shard":           {"controller/store"},                                // shard owns the common code of the coordinators for groups and transactions
-	"controller/txn":             {"controller/shard", "controller/store"},
+	"controller/txn":             {"internal/decision", "controller/shard", "controller/store"},
 
 	// grouphistory owns the events of groups, for the coordinator and for those who show them.
 	"internal/grouphistory": {},

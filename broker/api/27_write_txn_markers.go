@@ -10,6 +10,8 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
+	"blumfeld/internal/decision"
+	"blumfeld/internal/kafka/wire"
 )
 
 // WriteTxnMarkers has key 27 and versions 1 and 2. They implement KIP-98, KIP-664 (an
@@ -44,6 +46,9 @@ func writeMarker(ctx context.Context, d *Deps, version int16, in *kmsg.WriteTxnM
 	if version >= 2 {
 		m.TransactionVersion = int16(in.TransactionVersion)
 	}
+	if _, asked := wire.Field(&in.UnknownTags, wire.ReceiptsTag); asked {
+		m.Receipts = new(decision.Receipts)
+	}
 	image := d.Partitions.Image()
 	for _, t := range in.Topics {
 		topic, ok := image.Topic(t.Topic)
@@ -63,6 +68,9 @@ func writeMarker(ctx context.Context, d *Deps, version int16, in *kmsg.WriteTxnM
 	}
 	out := kmsg.NewWriteTxnMarkersResponseMarker()
 	out.ProducerID = in.ProducerID
+	if m.Receipts != nil {
+		out.UnknownTags.Set(wire.ReceiptsTag, m.Receipts.Take().Append(nil))
+	}
 	for _, t := range in.Topics {
 		o := kmsg.WriteTxnMarkersResponseMarkerTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {

@@ -125,7 +125,7 @@ func TestRightsForDeadLetters(t *testing.T) {
 func TestMatrixOfOperations(t *testing.T) {
 	describers, nodes := []acl.Operation{acl.Describe, acl.Alter}, []acl.Operation{acl.ClusterAction}
 	suffice := map[rpc.Op][]acl.Operation{ // on the cluster
-		rpc.ReadSchemas: nodes, rpc.WriteSchemas: nodes, rpc.CompareStray: nodes, rpc.CheckLog: nodes,
+		rpc.ReadSchemas: nodes, rpc.WriteSchemas: nodes, rpc.CompareStray: nodes, rpc.CheckLog: nodes, rpc.FlushMarkers: nodes,
 		rpc.PlanMirror: {acl.Alter}, rpc.CreateMirror: {acl.Alter}, rpc.ChangeMirror: {acl.Alter},
 		rpc.ResyncMirror: {acl.Alter}, rpc.PromoteMirror: {acl.Alter}, rpc.DeleteMirror: {acl.Alter},
 		rpc.ListMirrors: describers, rpc.DescribeMirror: describers, rpc.MirrorProgress: nodes, rpc.MirrorOffsets: nodes, rpc.ProbeMirror: nodes,

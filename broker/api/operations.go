@@ -29,6 +29,7 @@ func operations() map[rpc.Op]operation {
 		rpc.ReadSchemas:    {0, 0, fromFollower},
 		rpc.CompareStray:   {0, 0, fromFollower},
 		rpc.CheckLog:       {0, 0, fromFollower},
+		rpc.FlushMarkers:   {0, 0, fromFollower},
 		rpc.ListStrays:     {0, 0, describesCluster},
 		rpc.ReadStray:      {0, 0, describesSomething},
 		rpc.DescribeTier:   {0, 0, describesCluster},

@@ -49,12 +49,14 @@ type Coordinators struct {
 	Groups    *group.Coordinator
 	Txns      *txn.Coordinator
 	Markers   *markers.Writer
+	Flusher   *markers.Flusher
 	Producers *api.ProducerIDs
 	Shares    *service.Service
 
 	opts        Options
 	nodeID      int32
 	offsets     *offsetlog.Log
+	txnDoubts   <-chan struct{}
 	stopHanging func()
 	txnsStopped sync.Once
 

@@ -32,12 +32,17 @@ func (c *Coordinators) newTxns() {
 			return metadata.HasPartition(ctx, c.opts.Store, topic, partition)
 		},
 	})
+	c.Flusher = &markers.Flusher{
+		NodeID: c.nodeID, Set: c.opts.Set, Brokers: c.opts.Brokers, Image: c.opts.Controller.Sync, Logger: c.opts.Logger,
+	}
+	c.txnDoubts = c.opts.Set.WatchTxnDoubts()
 	c.Txns = txn.New(txn.Options{
 		Store:              c.opts.Store,
 		Leads:              c.leadershipOf(metadata.TransactionStateTopic),
 		PartitionOf:        func(id string) int32 { return api.TxnPartition(c.opts.Values, c.opts.Set.Image(), id) },
 		Config:             settings.Txns(c.opts.Values),
 		Markers:            c.Markers,
+		FlushMarkers:       c.Flusher.Flush,
 		NextProducerID:     c.Producers.Next,
 		Ambiguous:          c.Producers.Ambiguous,
 		TransactionVersion: func() int16 { return c.opts.Controller.Image().FeatureLevel(controller.TransactionVersion) },
@@ -61,7 +66,9 @@ func (c *Coordinators) startTxns(ctx context.Context) error {
 	}
 	interval := config.Millis(config.TransactionAbortTimedOutTransactionCleanupIntervalMs.Of(c.opts.Values))
 	undecided := c.opts.Set.Image().Undecided() // EndAll has skipped such partitions
-	c.stopHanging = background.Go(func(ctx context.Context) {
+	timeout := settings.RequestTimeout(c.opts.Values)
+	stopResolving := background.Go(func(ctx context.Context) { hanging.Resolve(ctx, c.txnDoubts, timeout) })
+	stopWatching := background.Go(func(ctx context.Context) {
 		if !undecided {
 			select {
 			case <-c.opts.Cluster.Clustered():
@@ -69,8 +76,12 @@ func (c *Coordinators) startTxns(ctx context.Context) error {
 				return
 			}
 		}
-		hanging.Watch(ctx, interval, settings.RequestTimeout(c.opts.Values))
+		hanging.Watch(ctx, interval, timeout)
 	})
+	c.stopHanging = func() {
+		stopWatching()
+		stopResolving()
+	}
 	c.Txns.Start()
 	c.Txns.Lead(c.ledIn(metadata.TransactionStateTopic))
 	return nil

@@ -17,6 +17,11 @@
 // [Writer.WriteMarkers] does not wait for the result. A caller that wants to wait, for example the handler of
 // WriteTxnMarkers, calls [Writer.Write] instead.
 //
+// # Lost markers
+//
+// A marker is not flushed when it is written. The Writer reports its position to the coordinator, [Hanging] rewrites it
+// after a power loss, and [Flusher] makes it durable before the coordinator drops the decision.
+//
 // # Leaders
 //
 // In a cluster of one broker, a partition is led by this broker or has no leader. Without a leader, the marker fails with

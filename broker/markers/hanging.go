@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,13 +15,15 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 	"blumfeld/controller/txn"
+	"blumfeld/internal/lib/backoff"
 )
 
-// This file ends hanging transactions: they are open in a log, but no coordinator will ever send their marker. txn.Outcomes explains the
-// causes. If they stayed open, the last stable offset would never advance, and read_committed consumers would wait forever.
+// This file ends hanging transactions: they are open in a log, but no coordinator will send their marker. txn.Outcomes
+// explains the causes. If they stayed open, read_committed consumers would wait forever. A broker looks for them:
 //
-// A broker that is alone looks for hanging transactions when it starts. In a cluster each broker looks for them regularly,
-// because another broker may have lost the marker, for example in an unclean leader election.
+//   - when it starts as a single node (EndAll)
+//   - when it begins to lead a log that may have lost markers (Resolve)
+//   - periodically in a cluster, for the other causes (Watch)
 
 // Hanging ends the hanging transactions in the logs that a broker leads.
 type Hanging struct {
@@ -34,10 +37,78 @@ type Hanging struct {
 	last map[txnPlace]bool // open transactions that the last call of `check` found; true: the marker will come
 }
 
-// EndAll ends all hanging transactions at once. It is for the start of a single node, when no producer can write.
+// EndAll ends all hanging transactions at once. It is for the start of a single node, before its coordinator runs.
 func (h *Hanging) EndAll(ctx context.Context) error {
-	_, err := h.end(ctx, openTxns(h.Set))
-	return err
+	var logs []ledLog
+	for p := range h.Set.All() {
+		if _, open := p.Log().FirstOpenTxn(); !open {
+			continue
+		}
+		if log, ok := readLedLog(p, false); ok {
+			logs = append(logs, log)
+		}
+	}
+	return h.resolveLogs(ctx, logs)
+}
+
+// Resolve resolves the transactions that are in doubt after each signal on `wake`, until ctx ends. `limit` is the
+// timeout of one attempt.
+func (h *Hanging) Resolve(ctx context.Context, wake <-chan struct{}, limit time.Duration) {
+	pauses := backoff.Backoff{Min: 20 * time.Millisecond, Max: time.Second}
+	var retry <-chan time.Time
+	for {
+		select {
+		case <-wake:
+			pauses.Reset()
+		case <-retry:
+		case <-ctx.Done():
+			return
+		}
+		found, err := h.resolveDoubts(ctx, limit)
+		if err != nil && ctx.Err() == nil {
+			h.Logger.Warn("cannot recover open transactions, will retry", "err", err)
+		}
+		if found {
+			retry = time.After(pauses.Next())
+		}
+	}
+}
+
+// resolveDoubts makes one attempt, and reports whether any partition needed it.
+func (h *Hanging) resolveDoubts(ctx context.Context, limit time.Duration) (found bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	var logs []ledLog
+	for p := range h.Set.All() {
+		if !p.TxnsInDoubt() {
+			continue
+		}
+		found = true
+		if !p.EnoughInSync() { // it would reject the markers
+			continue
+		}
+		if log, ok := readLedLog(p, true); ok {
+			logs = append(logs, log)
+		}
+	}
+	return found, h.resolveLogs(ctx, logs)
+}
+
+// resolveLogs ends the hanging transactions of logs, and releases the producers of each log that has none left.
+func (h *Hanging) resolveLogs(ctx context.Context, logs []ledLog) error {
+	var open []*openTxn
+	for _, log := range logs {
+		open = append(open, log.open...)
+	}
+	if err := h.end(ctx, open); err != nil {
+		return err
+	}
+	for _, log := range logs {
+		if !slices.ContainsFunc(log.open, func(o *openTxn) bool { return !o.willEnd }) {
+			log.partition.ResolveTxns(log.leaderEpoch)
+		}
+	}
+	return nil
 }
 
 // TxnPartitions returns the number of partitions of __transaction_state. It is 0 if the topic does not exist.
@@ -49,77 +120,115 @@ func TxnPartitions(image *metadata.Image) int32 {
 	return int32(len(t.Partitions))
 }
 
+// ledLog has the open transactions of a log that this broker leads.
+type ledLog struct {
+	partition   *replica.Partition
+	leaderEpoch int32
+	open        []*openTxn
+}
+
 // openTxn is an open transaction in a log that this broker leads.
 type openTxn struct {
 	txn.OpenTransaction
-	start            int64 // offset of the first record
 	leaderEpoch      int32
 	coordinatorEpoch int32 // from the producer's last marker in the log
 	logEnd           int64 // end of the log; it was read before the list of open transactions
+	willEnd          bool  // set by Hanging.end: it has its marker, or a coordinator will send it
 }
 
-func openTxns(set *replica.Set) (open []openTxn) {
-	for p := range set.All() {
-		at := p.Log().Offsets()
-		if at.LastStable == at.HighWatermark || p.CheckLeader(-1) != nil || p.State().Copy.ReadOnly() { // the source ends those of a mirror
+// readLedLog returns false if this broker cannot end the transactions of a partition now. Those of a mirror are ended
+// by its source.
+func readLedLog(p *replica.Partition, inDoubt bool) (ledLog, bool) {
+	end, err := p.LeaderEnd()
+	if err != nil || p.State().Copy.ReadOnly() {
+		return ledLog{}, false
+	}
+	log := ledLog{partition: p, leaderEpoch: end.LeaderEpoch}
+	for _, producer := range p.Log().Producers() {
+		if producer.CurrentTxnStartOffset < 0 {
 			continue
 		}
-		for _, producer := range p.Log().Producers() {
-			if producer.CurrentTxnStartOffset < 0 {
-				continue
-			}
-			open = append(open, openTxn{
-				OpenTransaction: txn.OpenTransaction{
-					ProducerID: producer.ProducerID, Epoch: producer.Epoch, Partition: txn.TopicPartition{Topic: p.Topic(), Partition: p.ID()},
-				},
-				start: producer.CurrentTxnStartOffset, leaderEpoch: p.State().LeaderEpoch,
-				coordinatorEpoch: max(producer.CoordinatorEpoch, 0), logEnd: at.LogEnd,
-			})
-		}
+		log.open = append(log.open, &openTxn{
+			OpenTransaction: txn.OpenTransaction{
+				ProducerID: producer.ProducerID,
+				Epoch:      producer.Epoch,
+				Partition:  txn.TopicPartition{Topic: p.Topic(), Partition: p.ID()},
+				TopicID:    p.TopicID(),
+				Start:      p.Position(producer.CurrentTxnStartOffset),
+				InDoubt:    inDoubt && p.TxnInDoubt(producer.ProducerID),
+			},
+			leaderEpoch:      end.LeaderEpoch,
+			coordinatorEpoch: max(producer.CoordinatorEpoch, 0),
+			logEnd:           end.Offset,
+		})
 	}
-	return open
+	_, hasOpen := p.Log().FirstOpenTxn()
+	unreadable := hasOpen && len(log.open) == 0 // a log that is closed or offline lists no producers
+	return log, !unreadable
 }
 
-// end ends the hanging transactions in a list of open transactions. For the remaining transactions, a coordinator will send
-// the markers. They are the result.
-func (h *Hanging) end(ctx context.Context, open []openTxn) (pending []openTxn, err error) {
+// end writes the markers of those transactions that are hanging, and sets willEnd.
+func (h *Hanging) end(ctx context.Context, open []*openTxn) error {
 	if len(open) == 0 {
-		return nil, nil
+		return nil
+	}
+	outcomes, err := h.outcomes(ctx, open)
+	if err != nil {
+		return fmt.Errorf("finding the outcome of transactions that are open in logs: %w", err)
+	}
+	waited := false
+	for i, o := range open {
+		if outcomes[i] == txn.Pending {
+			o.willEnd = true
+			continue
+		}
+		if o.Partition.Topic == metadata.ConsumerOffsetsTopic && !waited && !o.InDoubt { // Resolve retries instead
+			h.waitForGroups(ctx)
+			waited = true // wait only once, because with a corrupt partition each wait takes groupsLoadLimit
+		}
+		o.willEnd = h.writeMarker(ctx, o, outcomes[i] == txn.Committed)
+	}
+	return nil
+}
+
+func (h *Hanging) outcomes(ctx context.Context, open []*openTxn) ([]txn.Outcome, error) {
+	// With stale metadata, the transactions of the partitions that it lacks would be aborted as unknown.
+	partitions := TxnPartitions(h.Set.Image())
+	stale, err := metadata.HasPartition(ctx, h.Store, metadata.TransactionStateTopic, partitions)
+	if err != nil {
+		return nil, err
+	}
+	if stale {
+		return nil, fmt.Errorf("this broker has not loaded %s yet", metadata.TransactionStateTopic)
 	}
 	asked := make([]txn.OpenTransaction, len(open))
 	for i, o := range open {
 		asked[i] = o.OpenTransaction
 	}
-	outcomes, err := txn.Outcomes(ctx, h.Store, TxnPartitions(h.Set.Image()), asked)
+	return txn.Outcomes(ctx, h.Store, partitions, asked)
+}
+
+// writeMarker reports whether it has ended the transaction.
+func (h *Hanging) writeMarker(ctx context.Context, o *openTxn, commit bool) bool {
+	p, err := h.Set.GetByID(o.TopicID, o.Partition.Topic, o.Partition.Partition)
+	if err != nil || p.CheckLeader(o.leaderEpoch) != nil {
+		return false // the offsets of o can belong to another transaction now
+	}
+	err = h.Writer.Write(ctx, txn.Markers{
+		ProducerID: o.ProducerID, Epoch: o.Epoch, Commit: commit,
+		CoordinatorEpoch: o.coordinatorEpoch, Partitions: []txn.TopicPartition{o.Partition}, OpenBefore: o.logEnd,
+	})[0]
+	changed := errors.Is(err, kerr.InvalidTxnState) || errors.Is(err, kerr.InvalidProducerEpoch)
+	if changed || errors.Is(err, kerr.CoordinatorLoadInProgress) {
+		return false
+	}
+	message := "ended a transaction that was open in a log but not in the coordinator"
 	if err != nil {
-		return nil, fmt.Errorf("finding the outcome of transactions that are open in logs: %w", err)
+		message = "cannot end a transaction that is open in a log but not in the coordinator"
 	}
-	waited := false
-	for i, o := range open {
-		outcome := outcomes[i]
-		if outcome == txn.Pending {
-			pending = append(pending, o)
-			continue
-		}
-		if o.Partition.Topic == metadata.ConsumerOffsetsTopic && !waited {
-			h.waitForGroups(ctx)
-			waited = true // wait only once, because with a damaged partition each wait takes groupsLoadLimit
-		}
-		err := h.Writer.Write(ctx, txn.Markers{
-			ProducerID: o.ProducerID, Epoch: o.Epoch, Commit: outcome == txn.Committed,
-			CoordinatorEpoch: o.coordinatorEpoch, Partitions: []txn.TopicPartition{o.Partition}, OpenBefore: o.logEnd,
-		})[0]
-		if errors.Is(err, kerr.InvalidTxnState) || errors.Is(err, kerr.InvalidProducerEpoch) {
-			continue // the transaction has ended or has got new records since the list `open` was made
-		}
-		message := "ended a transaction that was open in a log but not in the coordinator"
-		if err != nil {
-			message = "cannot end a transaction that is open in a log but not in the coordinator"
-		}
-		h.Logger.Warn(message, "topic", o.Partition.Topic, "partition", o.Partition.Partition,
-			"producer", o.ProducerID, "epoch", o.Epoch, "committed", outcome == txn.Committed, "err", err)
-	}
-	return pending, nil
+	h.Logger.Warn(message, "topic", o.Partition.Topic, "partition", o.Partition.Partition,
+		"producer", o.ProducerID, "epoch", o.Epoch, "committed", commit, "err", err)
+	return err == nil
 }
 
 // waitForGroups waits until the groups are loaded. Before that, the group coordinator refuses markers for __consumer_offsets.
@@ -145,7 +254,7 @@ type txnPlace struct {
 }
 
 func (o *openTxn) place() txnPlace {
-	return txnPlace{o.Partition, o.leaderEpoch, o.ProducerID, o.start}
+	return txnPlace{o.Partition, o.leaderEpoch, o.ProducerID, o.Start.Offset}
 }
 
 // Watch looks for hanging transactions each interval, until ctx ends. `limit` is the time for one look.
@@ -170,18 +279,24 @@ func (h *Hanging) check(ctx context.Context, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	now := make(map[txnPlace]bool)
-	var suspects []openTxn
-	for _, o := range openTxns(h.Set) {
-		willEnd, known := h.last[o.place()]
-		now[o.place()] = willEnd
-		if known && !willEnd {
-			suspects = append(suspects, o)
+	var suspects []*openTxn
+	for p := range h.Set.All() {
+		if at := p.Log().Offsets(); at.LastStable == at.HighWatermark {
+			continue
+		}
+		log, _ := readLedLog(p, false)
+		for _, o := range log.open {
+			willEnd, known := h.last[o.place()]
+			now[o.place()] = willEnd
+			if known && !willEnd {
+				suspects = append(suspects, o)
+			}
 		}
 	}
 	h.last = now
-	pending, err := h.end(ctx, suspects)
-	for _, o := range pending {
-		now[o.place()] = true
+	err := h.end(ctx, suspects)
+	for _, o := range suspects {
+		now[o.place()] = o.willEnd
 	}
 	return err
 }

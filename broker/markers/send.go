@@ -10,6 +10,8 @@ import (
 
 	"blumfeld/broker/peer"
 	"blumfeld/controller/txn"
+	"blumfeld/internal/decision"
+	"blumfeld/internal/kafka/wire"
 )
 
 // Send writes markers on another broker; see Cluster.Write.
@@ -19,6 +21,9 @@ func Send(ctx context.Context, brokers *peer.Brokers, broker int32, m txn.Marker
 	marker.CoordinatorEpoch, marker.TransactionVersion = m.CoordinatorEpoch, int8(m.TransactionVersion)
 	for _, p := range m.Partitions { // one entry for each partition, so the response has the order of m.Partitions
 		marker.Topics = append(marker.Topics, kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: p.Topic, Partitions: []int32{p.Partition}})
+	}
+	if m.Receipts != nil {
+		marker.UnknownTags.Set(wire.ReceiptsTag, nil)
 	}
 	in := kmsg.NewPtrWriteTxnMarkersRequest()
 	in.Version, in.Markers = 2, append(in.Markers, marker)
@@ -33,6 +38,14 @@ func Send(ctx context.Context, brokers *peer.Brokers, broker int32, m txn.Marker
 	defer out.Release()
 	errs := make([]error, len(m.Partitions))
 	markers := out.Body.(*kmsg.WriteTxnMarkersResponse).Markers
+	if m.Receipts != nil && len(markers) == 1 {
+		field, _ := wire.Field(&markers[0].UnknownTags, wire.ReceiptsTag)
+		written, err := decision.Decode(field)
+		if err != nil {
+			return slices.Repeat([]error{err}, len(m.Partitions))
+		}
+		m.Receipts.Add(written...)
+	}
 	for i := range errs {
 		errs[i] = kerr.NotLeaderForPartition
 		if len(markers) == 1 && i < len(markers[0].Topics) && len(markers[0].Topics[i].Partitions) == 1 {

@@ -11,6 +11,7 @@ import (
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
+	"blumfeld/internal/decision"
 )
 
 // maxAttempts limits the calls of WriteMarkers that run at the same time. The limit is high, because an attempt mostly waits for flushes and
@@ -114,6 +115,7 @@ func (w *Writer) Write(ctx context.Context, m txn.Markers) []error {
 	errs := make([]error, len(m.Partitions))
 	appended := make([]pending, 0, len(m.Partitions))
 	groups := make(map[int]<-chan error) // results of EndTxn, by index in m.Partitions
+	receipts := make([]receipt, len(m.Partitions))
 	marker := replica.Marker{
 		ProducerID: m.ProducerID, Epoch: m.Epoch, Commit: m.Commit,
 		CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion, OpenBefore: m.OpenBefore,
@@ -127,6 +129,7 @@ func (w *Writer) Write(ctx context.Context, m txn.Markers) []error {
 			errs[i] = err
 			continue
 		}
+		receipts[i] = newReceipt(p, m.ProducerID)
 		if tp.Topic == metadata.ConsumerOffsetsTopic {
 			groups[i] = w.groups.EndTxn(tp.Partition, group.TxnMarker(marker))
 			continue
@@ -150,5 +153,35 @@ func (w *Writer) Write(ctx context.Context, m txn.Markers) []error {
 			errs[i] = kerr.RequestTimedOut
 		}
 	}
+	for i, r := range receipts {
+		if errs[i] == nil && m.Receipts != nil {
+			errs[i] = r.report(m)
+		}
+	}
 	return errs
+}
+
+// receipt has what must be read from a partition before a marker ends the transaction.
+type receipt struct {
+	partition   *replica.Partition
+	leaderEpoch int32
+	first       int64
+}
+
+func newReceipt(p *replica.Partition, producerID int64) receipt {
+	r := receipt{partition: p, leaderEpoch: p.State().LeaderEpoch}
+	r.first, _ = p.Log().OpenTxn(producerID) // 0 if the marker is repeated
+	return r
+}
+
+// report adds the position of the written marker to m.Receipts. The log end can stand for it, because the producer's
+// next transaction begins only after the coordinator has the result.
+func (r receipt) report(m txn.Markers) error {
+	end, err := r.partition.LeaderEnd()
+	if err != nil || end.LeaderEpoch != r.leaderEpoch {
+		return kerr.NotLeaderForPartition
+	}
+	key := decision.Key{ProducerID: m.ProducerID, TopicID: r.partition.TopicID(), Partition: r.partition.ID()}
+	m.Receipts.Add(decision.Range{Key: key, Commit: m.Commit, First: min(r.first, end.Offset), End: end})
+	return nil
 }

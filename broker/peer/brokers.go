@@ -53,6 +53,7 @@ const (
 	LagLane                     // for the metrics, which give up early
 	SchemaReadLane              // for the schema registry, when it catches up
 	SchemaWriteLane             // for the schema registry, which waits until _schemas is committed
+	FlushLane                   // for flushes of markers, which wait for the disk
 )
 
 // peer returns the connection for a lane to a broker.

@@ -20,6 +20,7 @@ func (p *Partition) lead(s *metadata.PartitionState) error {
 	}, p.now())
 	p.hw.Unlock()
 	p.Log().Prove(math.MaxInt64)
+	p.doubtTxns(s)
 	if p.ledFrom = p.Log().Offsets().LogEnd; s.Copy.Foreign() || s.Copy.Awaits(p.nodeID) {
 		return nil
 	}

@@ -40,6 +40,8 @@ type Partition struct {
 	stopped  bool
 	yielding atomic.Bool // see YieldToTier; changes only under mu
 
+	txnsInDoubt bool // guarded by mu; see txns.go
+
 	log atomic.Pointer[logstore.Log] // changes only while mu and hw are held
 
 	// hw guards `replicas` and `proposing`. It also orders the changes of the high watermark and the wake-ups that follow them.
@@ -71,6 +73,8 @@ type topicShared struct {
 	newest  func() *metadata.Image // can be nil
 	remote  Remote                 // can be nil
 	traffic Traffic
+
+	txnDoubts txnDoubts // can be nil
 }
 
 // defaultMaxLag is the default of replica.lag.time.max.ms.
@@ -80,7 +84,7 @@ func (s *Set) newTopicShared(topic string) *topicShared {
 	o := s.opts
 	shared := &topicShared{
 		topic: topic, nodeID: o.NodeID, unknown: &s.unknown, maxLag: defaultMaxLag, now: time.Now, contact: o.Contact, changes: &s.changes,
-		remote: o.Remote,
+		remote: o.Remote, txnDoubts: s.txnDoubts,
 	}
 	if o.MaxLag > 0 {
 		shared.maxLag = o.MaxLag
@@ -248,6 +252,9 @@ func (p *Partition) Append(b batch.Batch, acks int16, v Verification) (Appended,
 		if p.overtakes(b) {
 			return logstore.AppendInfo{}, errOvertakes
 		}
+		if err := p.checkTxnLocked(b.ProducerID()); err != nil {
+			return logstore.AppendInfo{}, err
+		}
 		return log.WriteAsLeader(b, epoch, v)
 	})
 	if (err != nil || a.Duplicate) && p.ambiguous(b.ProducerID()) {
@@ -266,6 +273,9 @@ func (p *Partition) Append(b batch.Batch, acks int16, v Verification) (Appended,
 // the same as from CheckLeader. [logstore.Log.WriteAsCoordinator] explains the differences to a batch from a client.
 func (p *Partition) AppendAsCoordinator(b batch.Batch, callersEpoch int32, v Verification) (Appended, error) {
 	return p.append(callersEpoch, -1, int64(len(b)), func(log *logstore.Log, epoch int32) (logstore.AppendInfo, error) {
+		if err := p.checkTxnLocked(b.ProducerID()); err != nil {
+			return logstore.AppendInfo{}, err
+		}
 		return log.WriteAsCoordinator(b, epoch, v)
 	})
 }
@@ -275,6 +285,10 @@ func (p *Partition) AppendAsCoordinator(b batch.Batch, callersEpoch int32, v Ver
 func (p *Partition) AppendMarker(m Marker, callersEpoch int32) (Appended, error) {
 	// The marker makes the whole transaction visible to readers of committed data.
 	return p.append(callersEpoch, -1, enoughForAll, func(log *logstore.Log, epoch int32) (logstore.AppendInfo, error) {
+		fromCoordinator := m.OpenBefore == 0
+		if err := p.checkTxnLocked(m.ProducerID); err != nil && fromCoordinator {
+			return logstore.AppendInfo{}, err
+		}
 		if c := p.state.Copy; c != nil && p.ambiguous(m.ProducerID) {
 			return log.AppendMarkerAfter(c.Cut+int64(c.Aborts), m, epoch)
 		}
@@ -339,6 +353,9 @@ func (p *Partition) BeginVerification(producerID int64, epoch int16, firstSequen
 	if p.state.Copy.ReadOnly() {
 		p.keepTurn(producerID, epoch, firstSequence)
 		return Verification{}, false, ErrMirrored
+	}
+	if err := p.checkTxnLocked(producerID); err != nil {
+		return Verification{}, false, err
 	}
 	v, needed, err = p.Log().BeginVerification(producerID, epoch, firstSequence, implicitAdd)
 	// A producer of the source must not write into the open transaction of its namesake. Only the coordinator can tell them apart.

@@ -61,6 +61,8 @@ type Set struct {
 
 	unsure, reminds atomic.Bool // see Doubt
 
+	txnDoubts txnDoubts // see WatchTxnDoubts
+
 	outdatedBy atomic.Int64 // see Outdate
 	uncleared  atomic.Bool  // see WasUncleared
 

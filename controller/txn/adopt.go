@@ -174,7 +174,7 @@ func (a *Adopted) matches(kv store.KV) (same, open bool, err error) {
 		return false, false, malformed(kv)
 	}
 	d, open, err := a.metadata(func() (int64, error) { return have.nextProducerID, nil })
-	return err == nil && bytes.Equal(d.encode(), kv.Value), open, err
+	return err == nil && bytes.Equal(d.encode(), have.encode()), open, err
 }
 
 // metadata returns the record to store, and reports whether a transaction was open.

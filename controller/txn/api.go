@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"blumfeld/internal/decision"
 )
 
 // Config has the broker's settings for transactions. Times are in milliseconds.
@@ -134,6 +136,8 @@ type Markers struct {
 	// OpenBefore is not in WriteTxnMarkers. If it is positive, the marker ends the transaction only if all records of the
 	// transaction are below this offset. A caller sets it to end a hanging transaction in one partition. See Outcomes.
 	OpenBefore int64
+	// Receipts, if not nil, gets the position of each written marker. A leader of an older version reports none.
+	Receipts *decision.Receipts
 }
 
 // MarkerWriter writes markers to the logs of the partitions' leaders. WriteMarkers must not block. It calls the callback

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/controller/shard"
+	"blumfeld/internal/decision"
 )
 
 // call is anything that the core handles. If a client waits for the call, it gets exactly one response: from `handle`, from
@@ -125,12 +126,13 @@ type markersCall struct {
 	t       *txn
 	attempt int
 	errs    []error
+	written decision.List
 }
 
 func (c *markersCall) Fail(error) {}
 func (c *markersCall) handle(s *core) {
 	if s.has(c.t) {
-		s.step(c.t, markersEvent{c.attempt, c.errs})
+		s.step(c.t, markersEvent{c.attempt, c.errs, c.written})
 	}
 }
 

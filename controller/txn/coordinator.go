@@ -12,6 +12,7 @@ import (
 
 	"blumfeld/controller/shard"
 	"blumfeld/controller/store"
+	"blumfeld/internal/decision"
 )
 
 // Options configure a Coordinator. Store, PartitionOf, Markers and NextProducerID are required.
@@ -23,6 +24,9 @@ type Options struct {
 	PartitionOf func(transactionalID string) int32
 	Config      Config // zero values do not get defaults: start with DefaultConfig
 	Markers     MarkerWriter
+	// FlushMarkers returns the ranges whose markers it has made durable. It may block until ctx ends. nil means that a
+	// marker is durable once it is written.
+	FlushMarkers func(ctx context.Context, ranges decision.List) (durable decision.List)
 	// NextProducerID returns a producer id that was never used. It may block until ctx ends.
 	NextProducerID func(ctx context.Context) (int64, error)
 	// Ambiguous reports whether a producer of another cluster can have an id too. Its transactional id then gets a new one with the next

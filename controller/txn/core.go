@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/controller/shard"
+	"blumfeld/internal/decision"
 )
 
 // lazyDelay is the longest time in milliseconds that the record of a completed transaction waits for a batch with other changes.
@@ -47,6 +48,9 @@ type core struct {
 	readAt      time.Time     // the reading that `now` is from
 	steadySince time.Time     // the first reading after the last jump of the wall clock
 
+	toFlush  []*txn // ids that wait for the next flush of markers
+	flushing bool
+
 	spareIDs      []int64 // reserved producer ids
 	waitingForID  []call  // calls that wait for a producer id
 	fetchingIDs   bool
@@ -67,6 +71,7 @@ func (s *core) Process(finished *batch, calls []call) *batch {
 	}
 	s.wakeDue()
 	s.fetchIDs()
+	s.startFlush()
 	return s.next()
 }
 
@@ -89,7 +94,7 @@ func (s *core) readClock() {
 	s.startedAt, s.lazyAt = move(s.startedAt), move(s.lazyAt)
 	for _, p := range s.partitions {
 		for _, t := range p.txns {
-			t.openSince, t.retryAt = move(t.openSince), move(t.retryAt)
+			t.openSince, t.retryAt, t.flushAt = move(t.openSince), move(t.retryAt), move(t.flushAt)
 			s.schedule(t)
 		}
 	}
@@ -202,6 +207,8 @@ func (s *core) apply(t *txn, e effect) {
 	case sendMarkers:
 		t.p.heldMarkers = append(t.p.heldMarkers, heldMarkers{t, e})
 		s.sendHeldMarkers(t.p)
+	case flushMarkers:
+		s.toFlush = append(s.toFlush, t)
 	case raiseEpoch:
 		if !t.p.raising {
 			t.p.raising = true
@@ -224,8 +231,9 @@ func (s *core) sendHeldMarkers(p *partition) {
 	for _, h := range held {
 		m := h.send.markers
 		m.CoordinatorEpoch = p.coordinatorEpoch
+		m.Receipts = new(decision.Receipts)
 		s.opts.Markers.WriteMarkers(p.ctx, m, func(errs []error) {
-			s.Send(&markersCall{h.t, h.send.attempt, errs})
+			s.Send(&markersCall{h.t, h.send.attempt, errs, m.Receipts.Take()})
 		})
 	}
 }

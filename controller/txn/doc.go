@@ -102,6 +102,12 @@
 // Each marker carries the coordinator epoch from the ownership key of the transactional id's partition. The epoch grows with each
 // new owner, and whenever a marker of an earlier attempt may still arrive.
 //
+// # Lost markers
+//
+// The store is synced and logs are not, so a power loss can remove the marker of a completed transaction. The record of
+// an id therefore keeps past decisions until their markers are durable (decisions.go), and a leader looks them up with
+// [Outcomes]. docs/internals/transactions.md has the design.
+//
 // # Costs of a transaction
 //
 // A transaction of a producer costs two transactions of the store, in both protocols: one for the first partition
@@ -119,7 +125,8 @@
 // Each write has the whole record: up to 40 bytes, 1 to 3 bytes for each partition, and the names of the topics. So if a producer
 // adds n partitions one by one, the records together have about n*n/2 partitions. If the partitions do not fit into one value, the
 // request that adds the last partitions gets UNKNOWN_SERVER_ERROR. Kafka returns the same error if its log refuses such a record.
-// About 180,000 partitions of one topic fit. An unused id takes about half a kilobyte of memory until it expires.
+// About 180,000 partitions of one topic fit. An unused id takes about half a kilobyte of memory until it expires. Each kept
+// decision adds about 10 bytes to the record, and 64 bytes of memory.
 //
 // # When the store fails
 //

@@ -3,6 +3,7 @@ package txn
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"blumfeld/internal/decision"
 	"blumfeld/internal/lib/backoff"
 )
 
@@ -37,7 +38,10 @@ type (
 	markersEvent struct {
 		attempt int
 		errs    []error
+		written decision.List
 	}
+	// flushedEvent has the result of the effect flushMarkers.
+	flushedEvent struct{ durable decision.List }
 	// tickEvent lets the machine check its timeouts.
 	tickEvent struct{}
 )
@@ -64,6 +68,8 @@ type (
 		attempt int
 		markers Markers
 	}
+	// flushMarkers asks the replicas to make the markers of all kept decisions durable.
+	flushMarkers struct{}
 	// raiseEpoch means that markers of the last attempt may still arrive, or that another coordinator is active. The
 	// next attempt needs a higher coordinator epoch.
 	raiseEpoch struct{}
@@ -94,6 +100,8 @@ type machine struct {
 	removing     bool      // the record is being removed
 	pendingReply reply     // sent with the next storedEvent
 	openSince    int64     // start of the open transaction's timeout, by the clock of this process
+	flushing     bool      // a flushedEvent is outstanding
+	flushAt      int64     // the earliest time for the next background flush
 
 	// used only in the states PrepareCommit and PrepareAbort
 	unmarked []TopicPartition // partitions whose leaders have not accepted the marker
@@ -146,6 +154,8 @@ func (m *machine) step(ev event, now int64) []effect {
 		return m.stored(now)
 	case markersEvent:
 		return m.handleMarkers(e, now)
+	case flushedEvent:
+		return m.flushed(e.durable, now)
 	default:
 		return m.tick(now)
 	}

@@ -125,7 +125,7 @@ func (p *scriptRun) run(c *script.Command) {
 				}
 			}
 		}
-		p.step(markersEvent{int(c.Number("attempt", int64(p.m.attempt))), errs})
+		p.step(markersEvent{int(c.Number("attempt", int64(p.m.attempt))), errs, nil})
 	case "advance":
 		p.now += c.ParseDuration(c.Word(0)).Milliseconds()
 		p.step(tickEvent{})

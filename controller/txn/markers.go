@@ -38,10 +38,14 @@ func (m *machine) send() []effect {
 // this write. If the write is lost, the next owner finds the state PrepareCommit or PrepareAbort, and writes the markers
 // again.
 func (m *machine) complete(now int64) []effect {
+	m.unmarked, m.retryAt = nil, never
+	if m.meta.decisions.Exceeds(maxDecisionBytes) {
+		return m.flush()
+	}
+	effects := m.flushIfGrown(len(m.meta.partitions), now)
 	m.meta = *m.meta.complete(now)
-	m.unmarked = nil
 	meta := m.meta
-	return []effect{persist{&meta, true}}
+	return append(effects, persist{&meta, true})
 }
 
 // handleMarkers handles the results of an attempt.
@@ -50,6 +54,7 @@ func (m *machine) handleMarkers(e markersEvent, now int64) []effect {
 		return nil
 	}
 	m.sending = false
+	m.meta.decisions = m.meta.decisions.With(e.written)
 	var open []TopicPartition
 	raise := false
 	for i, tp := range m.unmarked {

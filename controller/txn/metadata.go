@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"blumfeld/internal/decision"
 )
 
 const (
@@ -39,6 +41,7 @@ type metadata struct {
 	partitions     []TopicPartition // sorted, without duplicates; copies share the slice, so it must not be changed
 	start          int64            // start of the transaction; -1: none since the last InitProducerId
 	updated        int64
+	decisions      decision.List // of past transactions whose markers may not be durable; see decisions.go
 }
 
 // exhausted reports whether a producer has used up its epochs. The last epoch is reserved, so that the producer can

@@ -3,8 +3,10 @@ package txn
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"blumfeld/controller/store"
+	"blumfeld/internal/decision"
 )
 
 // OpenTransaction is a transaction that is open in the log of a partition.
@@ -12,6 +14,10 @@ type OpenTransaction struct {
 	ProducerID int64
 	Epoch      int16
 	Partition  TopicPartition
+	TopicID    [16]byte
+	Start      decision.Position // of its first record
+	// InDoubt means that the log may have lost a marker that a running coordinator counts as written.
+	InDoubt bool
 }
 
 // Outcome tells how an open transaction ends.
@@ -19,26 +25,26 @@ type Outcome uint8
 
 const (
 	Pending   Outcome = iota // its marker will come
-	Committed                // it was committed, and no marker will come
-	Aborted                  // it was aborted or is unknown, and no marker will come
+	Committed                // it was committed, and its marker may never come
+	Aborted                  // it was aborted or is unknown, and its marker may never come
 )
 
-// Outcomes returns the outcome of each given transaction, according to the store. A transaction that is not Pending is hanging: no
-// coordinator will ever send its marker. There are three causes. A log lost the marker in a power failure, after the store had recorded
-// the end of the transaction. Or the store has lost the transactional id. Or a producer wrote to a partition that was not in its
-// transaction, while transaction.partition.verification.enable was false.
+// Outcomes returns the outcome of each given transaction, according to the store. A transaction that is not Pending is
+// hanging, and the caller must write its marker. There are three causes: the log has lost the marker; the store has
+// lost the transactional id; or the producer wrote outside its transaction while
+// transaction.partition.verification.enable was false. A transaction is Committed only if the store proves it.
 //
-// The caller must first read the open transactions from the logs, and then call Outcomes. With this order, if a transaction is not in
-// the store, its marker will never come. Either the transaction has ended, or its producer never added the partition to it: a producer
-// that adds a partition does so before it writes the first record. After the call, the producer can begin another transaction in the
-// same partition. So the caller may end a transaction only if the transaction has not changed since the caller read it.
+// The caller must read the open transactions before the call. A producer adds a partition before it writes to it, so
+// the store then has every transaction that is still running. After the call the producer can begin another one, so the
+// caller may end a transaction only if it has not changed; see Markers.OpenBefore.
 //
 // __transaction_state must have n partitions.
 func Outcomes(ctx context.Context, s store.Store, n int32, open []OpenTransaction) ([]Outcome, error) {
-	owners := make(map[int64][]*metadata)
-	for _, o := range open {
-		owners[o.ProducerID] = nil
+	byProducer := make(map[int64][]int) // indexes in open
+	for i, o := range open {
+		byProducer[o.ProducerID] = append(byProducer[o.ProducerID], i)
 	}
+	outcomes := slices.Repeat([]Outcome{Aborted}, len(open))
 	for p := range n { // one partition after the other, because there can be many ids
 		kvs, _, err := s.Range(ctx, partitionPrefix(p))
 		if err != nil {
@@ -49,43 +55,65 @@ func Outcomes(ctx context.Context, s store.Store, n int32, open []OpenTransactio
 			if err != nil {
 				return nil, malformed(kv)
 			}
-			if _, wanted := owners[d.producerID]; wanted {
-				owners[d.producerID] = append(owners[d.producerID], d)
-			}
-			if _, wanted := owners[d.prevProducerID]; wanted && d.prevProducerID != d.producerID {
-				owners[d.prevProducerID] = append(owners[d.prevProducerID], d)
-			}
-		}
-	}
-	outcomes := make([]Outcome, len(open))
-	for i, o := range open {
-		outcomes[i] = Aborted
-		for _, d := range owners[o.ProducerID] {
-			if outcome := d.outcome(&o); outcome != Aborted {
-				outcomes[i] = outcome
+			for _, id := range d.producerIDs() {
+				for _, i := range byProducer[id] {
+					if outcome := d.outcome(&open[i]); outcome != Aborted {
+						outcomes[i] = outcome
+					}
+				}
 			}
 		}
 	}
 	return outcomes, nil
 }
 
-// outcome returns how the transaction o ends, according to the stored state of one transactional id. If the store does not have o, no
-// marker will come; see Outcomes.
+// producerIDs returns the current and former producer ids that the record mentions.
+func (d *metadata) producerIDs() []int64 {
+	ids := []int64{d.producerID, d.prevProducerID}
+	for _, r := range d.decisions {
+		ids = append(ids, r.ProducerID)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// outcome returns how o ends, according to the record of one transactional id.
 func (d *metadata) outcome(o *OpenTransaction) Outcome {
+	key := decision.Key{ProducerID: o.ProducerID, TopicID: o.TopicID, Partition: o.Partition.Partition}
+	ended, committed := d.decisions.Outcome(key, o.Start)
 	switch {
-	case (d.state == Ongoing || d.state.preparing()) && d.producerID == o.ProducerID && d.contains(o.Partition):
+	case committed, d.committedEpoch(o):
+		return Committed
+	case ended, !d.isCurrent(o):
+		return Aborted
+	case d.state == Ongoing, !o.InDoubt:
 		return Pending
-	case d.state != CompleteCommit:
+	case d.state == PrepareCommit:
+		return Committed
+	default:
 		return Aborted
 	}
-	// In the new protocol, each end of a transaction raises the producer's epoch. So the committed transaction had the previous epoch,
-	// lastEpoch. In the old protocol it had the current epoch.
-	epoch := d.epoch
-	if d.version >= 2 {
-		epoch = d.lastEpoch
+}
+
+// isCurrent reports whether o matches the transaction that the coordinator has not completed yet.
+func (d *metadata) isCurrent(o *OpenTransaction) bool {
+	if d.producerID != o.ProducerID || !d.contains(o.Partition) {
+		return false
 	}
-	if o.Epoch == epoch && (d.producerID == o.ProducerID || d.epoch == 0) {
-		return Committed
+	switch {
+	case d.state == PrepareAbort: // fencing changes the epoch, and an abort is also right for an unknown transaction
+		return true
+	case d.state == PrepareCommit && d.version >= 2:
+		return o.Epoch == d.lastEpoch
+	case d.state == PrepareCommit, d.state == Ongoing:
+		return o.Epoch == d.epoch
+	default:
+		return false
 	}
-	return Aborted
+}
+
+// committedEpoch reports whether the epoch proves that o is the last committed transaction. It covers records without
+// decisions, from an import or an older version. Only the new protocol gives each transaction its own epoch.
+func (d *metadata) committedEpoch(o *OpenTransaction) bool {
+	return d.state == CompleteCommit && d.version >= 2 && o.ProducerID == d.prevProducerID && o.Epoch == d.lastEpoch
 }

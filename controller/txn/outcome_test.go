@@ -6,11 +6,16 @@ import (
 	"time"
 
 	"blumfeld/controller/store"
+	"blumfeld/internal/decision"
 )
 
 // TestOutcomes asks for the outcome of one open transaction, with each kind of stored state.
 func TestOutcomes(t *testing.T) {
 	tp := TopicPartition{"t", 0}
+	decided := func(commit bool, leaderEpoch int32) decision.List {
+		end := decision.Position{LeaderEpoch: leaderEpoch, Offset: 20}
+		return decision.List{{Key: decision.Key{ProducerID: 7}, Commit: commit, First: 10, End: end}}
+	}
 	for _, c := range []struct {
 		name   string
 		stored metadata
@@ -21,8 +26,13 @@ func TestOutcomes(t *testing.T) {
 		{"open in another partition", metadata{producerID: 7, epoch: 3, state: Ongoing, partitions: []TopicPartition{{"t", 1}}}, 3, Aborted},
 		{"being committed, new protocol", metadata{producerID: 7, epoch: 4, lastEpoch: 3, version: 2, state: PrepareCommit, partitions: []TopicPartition{tp}}, 3, Pending},
 		{"being aborted", metadata{producerID: 7, epoch: 4, state: PrepareAbort, partitions: []TopicPartition{tp}}, 3, Pending},
-		{"committed, old protocol", metadata{producerID: 7, epoch: 3, state: CompleteCommit}, 3, Committed},
-		{"committed, new protocol", metadata{producerID: 7, epoch: 4, lastEpoch: 3, version: 2, state: CompleteCommit}, 3, Committed},
+		{"committed, old protocol", metadata{producerID: 7, epoch: 3, state: CompleteCommit, decisions: decided(true, 1)}, 3, Committed},
+		{"some transaction was committed, old protocol", metadata{producerID: 7, epoch: 3, state: CompleteCommit}, 3, Aborted},
+		{"committed under a former producer id", metadata{producerID: 9, state: Empty, decisions: decided(true, 1)}, 3, Committed},
+		{"aborted before the open one", metadata{producerID: 7, epoch: 3, state: Ongoing, partitions: []TopicPartition{tp}, decisions: decided(false, 1)}, 3, Aborted},
+		{"open at the offsets of a lost one", metadata{producerID: 7, epoch: 3, state: Ongoing, partitions: []TopicPartition{tp}, decisions: decided(true, 0)}, 3, Pending},
+		{"open with a later epoch", metadata{producerID: 7, epoch: 4, state: Ongoing, partitions: []TopicPartition{tp}}, 3, Aborted},
+		{"committed, new protocol", metadata{producerID: 7, prevProducerID: 7, epoch: 4, lastEpoch: 3, version: 2, state: CompleteCommit}, 3, Committed},
 		{"committed with the last epoch", metadata{producerID: 9, prevProducerID: 7, epoch: 0, lastEpoch: maxEpoch - 1, version: 2, state: CompleteCommit}, maxEpoch - 1, Committed},
 		{"a later transaction was committed, old protocol", metadata{producerID: 7, epoch: 3, state: CompleteCommit}, 2, Aborted},
 		{"a later transaction was committed, new protocol", metadata{producerID: 7, epoch: 4, lastEpoch: 3, version: 2, state: CompleteCommit}, 2, Aborted},
@@ -40,8 +50,15 @@ func TestOutcomes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := Outcomes(t.Context(), s, testPartitions, []OpenTransaction{{7, c.epoch, tp}, {100, 0, tp}})
-			if want := []Outcome{c.want, Aborted}; err != nil || !slices.Equal(got, want) {
+			open := OpenTransaction{ProducerID: 7, Epoch: c.epoch, Partition: tp, Start: decision.Position{LeaderEpoch: 1, Offset: 10}}
+			inDoubt := open
+			inDoubt.InDoubt = true
+			wantInDoubt, isDecided := map[State]Outcome{PrepareCommit: Committed, PrepareAbort: Aborted}[c.stored.state]
+			if !isDecided {
+				wantInDoubt = c.want
+			}
+			got, err := Outcomes(t.Context(), s, testPartitions, []OpenTransaction{open, inDoubt, {ProducerID: 100, Partition: tp}})
+			if want := []Outcome{c.want, wantInDoubt, Aborted}; err != nil || !slices.Equal(got, want) {
 				t.Errorf("Outcomes returns %v, want %v; error %v", got, want, err)
 			}
 		})

@@ -7,11 +7,12 @@ import (
 	"math"
 
 	"blumfeld/controller/store"
+	"blumfeld/internal/decision"
 )
 
 // recordVersion is the version of the format, the first byte of a value. Numbers are varints, with zigzag encoding if they may be
 // negative. Strings have a varint length. A later version of the broker may append fields, which older versions ignore. The
-// store's files can be damaged. So the decoder never panics, and it allocates at most a few times the length of its input.
+// store's files can be damaged. So the decoder never panics, and it allocates in proportion to the length of its input.
 const recordVersion = 1
 
 var errMalformed = errors.New("txn: malformed value")
@@ -54,7 +55,7 @@ func (d *metadata) encode() []byte {
 		}
 		rest = rest[n:]
 	}
-	return b
+	return d.decisions.Append(b)
 }
 
 func decodeMetadata(b []byte) (*metadata, error) {
@@ -84,6 +85,11 @@ func decodeMetadata(b []byte) (*metadata, error) {
 	if r.err != nil {
 		return nil, r.err
 	}
+	decisions, err := decision.Decode(r.rest) // the record of an older version ends before them
+	if err != nil {
+		return nil, errMalformed
+	}
+	d.decisions = decisions
 	return d, nil
 }
 

@@ -42,6 +42,9 @@ func TestNewerFormat(t *testing.T) {
 		t.Errorf("a record with appended fields was decoded as %+v, want %+v; error %v", got, d, err)
 	}
 	b := d.encode()
+	if got, err := decodeMetadata(b[:len(b)-1]); err != nil || !reflect.DeepEqual(*got, d) {
+		t.Errorf("a record without the list of decisions was decoded as %+v, want %+v; error %v", got, d, err)
+	}
 	b[0]++
 	if _, err := decodeMetadata(b); err == nil {
 		t.Error("a record of another version was accepted")

@@ -12,7 +12,7 @@ func (m *machine) nextTick() (at, interval int64) {
 	case m.meta.state.preparing():
 		return m.retryAt, 0
 	default:
-		return m.meta.updated + cfg.IDExpirationMs, cfg.RemoveExpiredIntervalMs
+		return m.expiresAt(), cfg.RemoveExpiredIntervalMs
 	}
 }
 
@@ -23,8 +23,12 @@ func (m *machine) tick(now int64) []effect {
 	switch {
 	case m.meta.state == Ongoing:
 		return m.fence(now, nil, nil)
+	case m.awaitsFlush():
+		return m.complete(now)
 	case m.meta.state.preparing():
 		return m.send()
+	case len(m.meta.decisions) > 0:
+		return m.flush()
 	default:
 		m.removing = true
 		return []effect{persist{}}

@@ -288,6 +288,15 @@ func (s *State) FirstUndecided() int64 {
 	return s.openTxns[0].start
 }
 
+// OpenTxn returns the first offset of a producer's open transaction.
+func (s *State) OpenTxn(producerID int64) (offset int64, ok bool) {
+	p := s.producers[producerID]
+	if p == nil || p.txnStart < 0 {
+		return 0, false
+	}
+	return p.txnStart, true
+}
+
 func (s *State) expired(p *producer, now int64) bool {
 	return p.txnStart < 0 && now-p.lastTimestamp >= s.settings.ExpirationMs.Load()
 }

@@ -31,6 +31,7 @@ const (
 	ReportHealth   Op = "health.report"   // what a broker knows about itself
 	ReportEvidence Op = "evidence.report" // what a broker has seen of its clients
 	CheckLog       Op = "log.check"       // whether a replica can read a part of its log
+	FlushMarkers   Op = "markers.flush"   // makes transaction markers durable on a replica
 
 	ReportClientMetrics Op = "clients.metrics" // what clients have pushed to a broker
 )

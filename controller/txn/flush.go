@@ -1,0 +1,39 @@
+package txn
+
+import "blumfeld/internal/decision"
+
+// maxFlushRanges ends the collection of ids for one flush.
+const maxFlushRanges = 10_000
+
+// startFlush flushes the markers of the ids that have asked for it. One flush runs at a time, so ids that write to the
+// same partitions share its syncs.
+func (s *core) startFlush() {
+	if s.flushing || len(s.toFlush) == 0 {
+		return
+	}
+	var ranges []decision.Range
+	n := 0
+	for n < len(s.toFlush) && len(ranges) < maxFlushRanges {
+		ranges = append(ranges, s.toFlush[n].meta.decisions.Latest()...)
+		n++
+	}
+	ids := s.toFlush[:n:n]
+	s.toFlush = s.toFlush[n:]
+	s.flushing = true
+	s.spawn(func() {
+		durable := decision.NewList(ranges)
+		if s.opts.FlushMarkers != nil {
+			durable = s.opts.FlushMarkers(s.ctx, durable)
+		}
+		s.Send(signal(func(s *core) { s.finishFlush(ids, durable) }))
+	})
+}
+
+func (s *core) finishFlush(ids []*txn, durable decision.List) {
+	s.flushing = false
+	for _, t := range ids {
+		if s.has(t) {
+			s.step(t, flushedEvent{durable})
+		}
+	}
+}
