@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -52,7 +51,10 @@ func (c Config) paused() (*pause, error) {
 	}
 	p := new(pause)
 	text, err := vfs.ReadFile(c.FS, c.pausePath(), 1<<20)
-	if err = cmp.Or(err, json.Unmarshal(text, p)); err != nil {
+	if err == nil {
+		err = json.Unmarshal(text, p)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.pausePath(), err)
 	}
 	return p, nil
@@ -60,7 +62,11 @@ func (c Config) paused() (*pause, error) {
 
 func (c Config) endPause() error {
 	for _, dir := range c.allDirs() {
-		if err := cmp.Or(c.FS.Remove(filepath.Join(dir, pauseFile)), c.FS.SyncDir(dir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		err := c.FS.Remove(filepath.Join(dir, pauseFile))
+		if err == nil {
+			err = c.FS.SyncDir(dir)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
@@ -97,7 +103,7 @@ func (n *node) guardInfancy() (infant func() bool, called func(host string)) {
 func (c Config) storePause(p *pause) {
 	text, err := json.Marshal(p)
 	for _, dir := range c.allDirs() {
-		err = cmp.Or(err, vfs.WriteFileAtomic(c.FS, dir, filepath.Join(dir, pauseFile), text))
+		err = errors.Join(err, vfs.WriteFileAtomic(c.FS, dir, filepath.Join(dir, pauseFile), text))
 	}
 	if err != nil {
 		c.Logger.Error("the pause of this node may not outlast a restart", "err", err)
@@ -111,7 +117,10 @@ func (c Config) servePause(ctx context.Context, p *pause) error {
 	defer n.close()
 	n.ready.started.Store(new(func() error { return p }))
 	configured, err := c.Values.Listeners()
-	if err = cmp.Or(err, n.openDoors()); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := n.openDoors(); err != nil {
 		return err
 	}
 	lobby := server.NewLobby(web.NewStartHandler(web.Options{Ready: n.checkReady, Readiness: func() any { return n.readiness() }}), n.Logger)
@@ -154,7 +163,10 @@ func (c Config) setPausedAside(before string) error {
 		if _, err := c.FS.Stat(mark); err != nil || path == mark || slices.Contains(p.Foreign, path) {
 			continue
 		}
-		err := cmp.Or(c.FS.Rename(path, path+suffix), c.FS.SyncDir(filepath.Dir(path)))
+		err := c.FS.Rename(path, path+suffix)
+		if err == nil {
+			err = c.FS.SyncDir(filepath.Dir(path))
+		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // see allDirs
 			return err
 		}

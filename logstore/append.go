@@ -377,7 +377,10 @@ func (l *Log) resetEmptySegment(s *segment, now int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.created = now
-	return errors.Join(s.offsets.Truncate(s, 0), s.times.Truncate(s, 0))
+	if err := s.offsets.Truncate(s, 0); err != nil {
+		return err
+	}
+	return s.times.Truncate(s, 0)
 }
 
 // truncateLeftover truncates the file of a new segment. Usually this file was just created and is empty. It has

@@ -256,7 +256,7 @@ func (j *cleaning) rewrite(at, n int, r *compact.Retention) error {
 		dst.mu.Lock()
 		dst.created, dst.modTime = created, modTime
 		dst.mu.Unlock()
-		return errors.Join(dst.seal(), dst.sync())
+		return dst.sealAndSync()
 	}()
 	if err == nil {
 		err = j.l.swapPurged(sources, dst, r.PurgedTo)
@@ -381,7 +381,10 @@ func (l *Log) dropCleaned(s *segment) error {
 	for x := range s.indexes() {
 		err = errors.Join(err, l.dir.removeIfExists(x.Path))
 	}
-	return errors.Join(err, l.dir.removeIfExists(s.path()))
+	if err != nil {
+		return err
+	}
+	return l.dir.removeIfExists(s.path())
 }
 
 // indexSizes returns the sizes that compact.Group needs.
@@ -391,7 +394,10 @@ func (s *segment) indexSizes() (compact.Segment, error) {
 	if s.removed {
 		return compact.Segment{}, errSegmentChanged
 	}
-	if err := errors.Join(s.offsets.Load(s), s.times.Load(s)); err != nil {
+	if err := s.offsets.Load(s); err != nil {
+		return compact.Segment{}, err
+	}
+	if err := s.times.Load(s); err != nil {
 		return compact.Segment{}, err
 	}
 	return compact.Segment{

@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 )
@@ -9,7 +8,7 @@ import (
 // DeleteAll deletes each log that the directory knows, and the list of SetListed. Strays and foreign folders stay. Nobody may use a log
 // meanwhile. The next OpenDir removes the files.
 func (d *Dir) DeleteAll() error {
-	if err := cmp.Or(d.usable(), d.removeCleanShutdownFile()); err != nil {
+	if err := d.beginChange(); err != nil {
 		return err
 	}
 	for _, l := range d.openLogs(true) {

@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -194,7 +193,10 @@ func makeDir(fsys vfs.FS, name string) error {
 	if !errors.Is(err, fs.ErrNotExist) || name == parent {
 		return err
 	}
-	if err := cmp.Or(makeDir(fsys, parent), fsys.MkdirAll(name)); err != nil {
+	if err := makeDir(fsys, parent); err != nil {
+		return err
+	}
+	if err := fsys.MkdirAll(name); err != nil {
 		return err
 	}
 	return fsys.SyncDir(parent)

@@ -21,6 +21,14 @@ func (d *Dir) MarkRunning() error {
 	return d.removeCleanShutdownFile()
 }
 
+// beginChange prepares the directory for a change, unless it is offline.
+func (d *Dir) beginChange() error {
+	if err := d.usable(); err != nil {
+		return err
+	}
+	return d.removeCleanShutdownFile()
+}
+
 // removeCleanShutdownFile is called before the first change in the directory. If the process then stops without Close,
 // the next start does not find the file and recovers the logs. If the directory is only read, the file stays and
 // nothing is synced.

@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"cmp"
 	"errors"
 	"io/fs"
 	"path"
@@ -78,5 +77,5 @@ func (d *Dir) writeFile(name string, contents []byte) error {
 	if err = f.Truncate(0); err == nil && len(contents) > 0 {
 		_, err = f.WriteAt(contents, 0)
 	}
-	return cmp.Or(err, f.Close())
+	return errors.Join(err, f.Close())
 }

@@ -26,7 +26,10 @@ func (d *Dir) Logs() []FoundLog {
 			unknown = append(unknown, &found[i])
 		}
 	}
-	if err = cmp.Or(err, d.inParallel(len(unknown), func(i int) error { return unknown[i].readID(d.fs, d.path) })); err != nil {
+	if err == nil {
+		err = d.inParallel(len(unknown), func(i int) error { return unknown[i].readID(d.fs, d.path) })
+	}
+	if err != nil {
 		d.fail(err)
 		return nil
 	}
@@ -256,7 +259,7 @@ func (d *Dir) renameClosed(tp topicPartition, folder string) error {
 }
 
 func (d *Dir) renameUnsynced(tp topicPartition, folder string) error {
-	if err := errors.Join(d.usable(), d.removeCleanShutdownFile()); err != nil {
+	if err := d.beginChange(); err != nil {
 		return err
 	}
 	d.dropLog(tp)

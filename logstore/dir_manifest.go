@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -46,7 +45,10 @@ func (d *Dir) readManifest() error {
 		return err
 	}
 	// A kill can have interrupted a commit, on which this run will rely.
-	if err := cmp.Or(d.syncFile(d.file(manifestFile)), d.syncFolder(d.path)); err != nil {
+	if err := d.syncFile(d.file(manifestFile)); err != nil {
+		return err
+	}
+	if err := d.syncFolder(d.path); err != nil {
 		return err
 	}
 	for i, e := range exports {
@@ -162,7 +164,10 @@ func (d *Dir) appendManifest(edits []byte) error {
 	}
 	defer f.Close()
 	if m.torn {
-		if err := cmp.Or(f.Truncate(m.size), syncFile(f)); err != nil {
+		if err := f.Truncate(m.size); err != nil {
+			return err
+		}
+		if err := syncFile(f); err != nil {
 			return err
 		}
 	}

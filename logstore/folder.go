@@ -74,7 +74,11 @@ func (l *Log) readFolder(r manifest.Log, clean, whole bool) (f folder, err error
 		if err := forgetLayout(); err != nil {
 			return f, err
 		}
-		if foreign, err = nil, cmp.Or(l.completeSwaps(f.entries), l.list(&f)); err != nil {
+		if err := l.completeSwaps(f.entries); err != nil {
+			return f, err
+		}
+		foreign = nil
+		if err := l.list(&f); err != nil {
 			return f, err
 		}
 	}
@@ -120,7 +124,10 @@ func (l *Log) setFilesAside(f *folder, foreign []string) error {
 			return err
 		}
 	}
-	return cmp.Or(l.dir.syncFolder(l.path), l.list(f))
+	if err := l.dir.syncFolder(l.path); err != nil {
+		return err
+	}
+	return l.list(f)
 }
 
 // foreignSegments finds what a copy in several passes has left of earlier states of the log: segments that begin inside another one, before

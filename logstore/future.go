@@ -90,7 +90,7 @@ func (d *Dir) futures() ([]FoundFuture, error) {
 
 // RemoveFuture removes a future log that is no longer needed. The log must not be open.
 func (d *Dir) RemoveFuture(f FoundFuture) error {
-	if err := errors.Join(d.usable(), d.removeCleanShutdownFile()); err != nil {
+	if err := d.beginChange(); err != nil {
 		return err
 	}
 	return d.fs.RemoveAll(d.file(f.folder))
@@ -99,7 +99,7 @@ func (d *Dir) RemoveFuture(f FoundFuture) error {
 // PromoteFuture makes a future log the current log, for a partition whose current log does not exist. The future log
 // must not be open.
 func (d *Dir) PromoteFuture(f FoundFuture) error {
-	if err := errors.Join(d.usable(), d.removeCleanShutdownFile()); err != nil {
+	if err := d.beginChange(); err != nil {
 		return err
 	}
 	if err := d.fs.Rename(d.file(f.folder), d.file(f.Folder())); err != nil {

@@ -58,7 +58,10 @@ func (l *Log) fillGap(s *segment, end int64) error {
 		return err
 	}
 	l.mu.Lock()
-	err := errors.Join(s.append(p, l.cfg.Load(), &l.dir.space), s.seal())
+	err := s.append(p, l.cfg.Load(), &l.dir.space)
+	if err == nil {
+		err = s.seal()
+	}
 	l.mu.Unlock()
 	if err != nil {
 		return err

@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -29,7 +28,7 @@ var rebuildableSuffixes = []string{indexSuffix, timeIndexSuffix}
 //
 // Errors: fs.ErrExist if the directory already has the log; kerr.KafkaStorageError.
 func (d *Dir) ImportLog(from fs.FS, log FoundLog, indexes bool) error {
-	if err := errors.Join(d.usable(), d.removeCleanShutdownFile()); err != nil {
+	if err := d.beginChange(); err != nil {
 		return err
 	}
 	folder := log.Folder()

@@ -184,7 +184,7 @@ func (t segmentTail) copyTo(d *Dir, folder string) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	return cmp.Or(err, f.Close())
+	return errors.Join(err, f.Close())
 }
 
 func (t segmentTail) isIn(d *Dir, folder string) bool {

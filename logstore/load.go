@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -51,7 +50,7 @@ func (l *Log) load(clean, whole bool) error {
 	var deleted []string
 	for _, s := range f.files {
 		if s.deleted && f.clean {
-			err = cmp.Or(err, l.dir.removeIfExists(l.file(s.name)))
+			err = errors.Join(err, l.dir.removeIfExists(l.file(s.name)))
 		} else if s.deleted {
 			deleted = append(deleted, l.file(s.name))
 		}
@@ -210,7 +209,16 @@ func (l *Log) create() error {
 // loadEmpty starts a log without segments at the given offset. It lowers the recovery point. Otherwise recovery would
 // trust new records that are not on disk yet.
 func (l *Log) loadEmpty(start int64) error {
-	if err := errors.Join(l.markChanged(), l.loadEmptyLineage(start), l.lowerToEnd(start), l.exportStart()); err != nil {
+	if err := l.markChanged(); err != nil {
+		return err
+	}
+	if err := l.loadEmptyLineage(start); err != nil {
+		return err
+	}
+	if err := l.lowerToEnd(start); err != nil {
+		return err
+	}
+	if err := l.exportStart(); err != nil {
 		return err
 	}
 	return l.startOver(start, start)
@@ -481,11 +489,14 @@ func (l *Log) rebuildIndexes(s *segment) error {
 		return err
 	}
 	// Sync now: the next start trusts the indexes without reading them.
-	return errors.Join(s.seal(), s.sync())
+	return s.sealAndSync()
 }
 
 func (s *segment) rebuildIndexes(cfg *Config) error {
-	if err := errors.Join(s.offsets.Truncate(s, 0), s.times.Truncate(s, 0)); err != nil {
+	if err := s.offsets.Truncate(s, 0); err != nil {
+		return err
+	}
+	if err := s.times.Truncate(s, 0); err != nil {
 		return err
 	}
 	s.maxTime, s.hasMaxTime, s.sinceIndex = index.NoTime(s.base), true, 0

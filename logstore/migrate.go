@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"cmp"
 	"errors"
 	"io/fs"
 
@@ -58,8 +57,11 @@ func (d *Dir) loadCatalog() error {
 		d.manifest.voucher = voucher
 		d.manifest.format5.Store(format5)
 		err := d.readManifest()
+		if err == nil {
+			return d.checkFingerprints()
+		}
 		if !errors.Is(err, manifest.ErrDamaged) {
-			return cmp.Or(err, d.checkFingerprints())
+			return err
 		}
 		d.logger.Warn("the list of logs is rebuilt, and the logs are checked as after a crash", "file", d.file(manifestFile), "err", err)
 		if d.cleanShutdown, d.manifest.lost = false, true; format5 {
@@ -115,14 +117,20 @@ func (d *Dir) vouch(format5 bool) (err error) {
 	default:
 		err = d.writeFile(d.file(voucher), nil)
 	}
-	err = cmp.Or(err, d.syncFolder(d.path))
+	if err == nil {
+		err = d.syncFolder(d.path)
+	}
 	for i := 0; i < len(obsolete) && err == nil; i++ {
 		err = d.fs.RemoveAll(d.file(obsolete[i]))
 	}
-	if err = cmp.Or(err, d.syncFolder(d.path)); err == nil {
-		d.manifest.voucher = voucher
+	if err != nil {
+		return err
 	}
-	return err
+	if err := d.syncFolder(d.path); err != nil {
+		return err
+	}
+	d.manifest.voucher = voucher
+	return nil
 }
 
 // exportSizes keeps the evidence from which format 4 knows a missing segment.
@@ -145,7 +153,10 @@ func (d *Dir) exportSizes() error {
 	d.mu.Unlock()
 	err := d.writeExport(sizesFile, lines)
 	if isNoSpace(err) { // the caller may be about to free space
-		err = cmp.Or(d.removeIfExists(d.file(sizesFile)), d.syncFolder(d.path))
+		if err := d.removeIfExists(d.file(sizesFile)); err != nil {
+			return err
+		}
+		return d.syncFolder(d.path)
 	}
 	return err
 }

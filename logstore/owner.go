@@ -1,7 +1,7 @@
 package logstore
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -80,7 +80,7 @@ func (l *Log) owns(f *folder, base int64) bool { return l.owner != "" && f.has(b
 func (l *Log) removeStaleOwners(f *folder) (err error) {
 	for _, e := range f.entries {
 		if base, ok := parseOwnerFile(e.Name); ok && (e.Name != fileName("", base, l.owner) || !f.has(base, logSuffix)) {
-			err = cmp.Or(err, l.dir.removeIfExists(l.file(e.Name)))
+			err = errors.Join(err, l.dir.removeIfExists(l.file(e.Name)))
 		}
 	}
 	return err

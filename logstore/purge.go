@@ -122,7 +122,10 @@ func (l *Log) setPurge(p Purge) error {
 	}
 	defer l.release()
 	// After a crash, the new file must not describe segments that a truncation has just removed.
-	err := errors.Join(l.markChanged(), l.dir.syncFolder(l.path))
+	err := l.markChanged()
+	if err == nil {
+		err = l.dir.syncFolder(l.path)
+	}
 	if err == nil {
 		err = l.writePurge(p)
 	}

@@ -129,5 +129,8 @@ func (l *Log) SaveStart() error {
 			return err
 		}
 	}
-	return cmp.Or(d.save(l), l.online())
+	if err := d.save(l); err != nil {
+		return err
+	}
+	return l.online()
 }

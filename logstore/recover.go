@@ -55,7 +55,7 @@ func (l *Log) recover() error {
 		below := i+1 < len(segments) && segments[i+1].base <= point
 		truncated, err := l.recoverSegment(s, point, below)
 		if err == nil && below && !truncated {
-			err = errors.Join(s.seal(), s.sync())
+			err = s.sealAndSync()
 		}
 		if err != nil {
 			return err
@@ -105,7 +105,10 @@ func (l *Log) recoverSegment(s *segment, point int64, callerSyncs bool) (truncat
 		return false, err
 	}
 	if !bare {
-		if err := errors.Join(s.offsets.Truncate(s, start.offsets), s.times.Truncate(s, start.times)); err != nil {
+		if err := s.offsets.Truncate(s, start.offsets); err != nil {
+			return false, err
+		}
+		if err := s.times.Truncate(s, start.times); err != nil {
 			return false, err
 		}
 	}

@@ -97,13 +97,17 @@ func (d *Dir) rest(held []*Log) error {
 			return each((*resting).examine) // the sync waits for the disk, and changes nothing that stat shows
 		})
 		if syncErr == nil && slices.ContainsFunc(logs, func(c resting) bool { return c.newEpochs }) {
-			err, syncErr = cmp.Or(err, each((*resting).nameEpochs)), volume.Sync()
+			renameErr := each((*resting).nameEpochs)
+			err = cmp.Or(err, renameErr)
+			syncErr = volume.Sync()
 		}
 		if syncErr != nil {
 			d.fail(syncErr)
 		}
 	}
-	err = cmp.Or(err, each((*resting).finish), d.usable())
+	finishErr := each((*resting).finish) // skips the logs that have failed
+	offlineErr := d.usable()
+	err = cmp.Or(err, finishErr, offlineErr)
 	for _, l := range held {
 		l.release()
 	}

@@ -250,5 +250,5 @@ func (t trim) copyTo(dst *segment, cfg *Config, space *diskSpace) error {
 	t.mu.Lock()
 	dst.created, dst.modTime = t.created, t.modTime
 	t.mu.Unlock()
-	return errors.Join(dst.seal(), dst.sync())
+	return dst.sealAndSync()
 }

@@ -262,3 +262,11 @@ func (s *segment) writeUnsynced() error {
 	}
 	return nil
 }
+
+// sealAndSync completes the indexes of a segment, and then makes it durable.
+func (s *segment) sealAndSync() error {
+	if err := s.seal(); err != nil {
+		return err
+	}
+	return s.sync()
+}

@@ -1,8 +1,6 @@
 package logstore
 
 import (
-	"errors"
-
 	"blumfeld/logstore/index"
 )
 
@@ -11,7 +9,11 @@ import (
 func (s *segment) shouldRoll(cfg *Config, now int64, n int, timestamp, last int64) (bool, error) {
 	s.mu.Lock()
 	size := s.size
-	if err := errors.Join(s.offsets.Load(s), s.times.Load(s)); err != nil {
+	err := s.offsets.Load(s)
+	if err == nil {
+		err = s.times.Load(s)
+	}
+	if err != nil {
 		s.mu.Unlock()
 		return false, err
 	}

@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -90,9 +89,12 @@ func (l *Log) refuse(s *segment) error {
 	if l.recoveryPoint.Load() < l.mustReach {
 		var err error
 		for x := range s.indexes() { // they end at the damage, and a user can put the whole segment back
-			err = cmp.Or(err, l.dir.removeIfExists(x.Path))
+			err = errors.Join(err, l.dir.removeIfExists(x.Path))
 		}
-		if err := cmp.Or(err, l.dir.syncFolder(l.path)); err != nil {
+		if err != nil {
+			return err
+		}
+		if err := l.dir.syncFolder(l.path); err != nil {
 			return err
 		}
 		if err := l.amend(func(r *manifest.Log) { r.Flushed = l.mustReach }); err != nil {

@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -145,7 +144,8 @@ func (l *Log) reload(r manifest.Log) error {
 	if err = last.loadEnd(); errors.Is(err, kerr.CorruptMessage) || errors.Is(err, fs.ErrNotExist) {
 		if err = l.rebuildIndexes(last); err != nil {
 			// The next attempt must not take the unfinished indexes for whole ones.
-			return errors.Join(err, l.dir.removeIfExists(last.offsets.Path), l.dir.removeIfExists(last.times.Path))
+			err = errors.Join(err, l.dir.removeIfExists(last.offsets.Path))
+			return errors.Join(err, l.dir.removeIfExists(last.times.Path))
 		}
 		err = last.loadEnd()
 	}
@@ -158,7 +158,7 @@ func (l *Log) reload(r manifest.Log) error {
 	var saved epoch.Cache
 	_, version, _ := l.epochs.Unsaved()
 	p, err := vfs.ReadFile(l.dir.fs, l.file(leaderEpochFile), checkpoint.MaxBytes)
-	if cmp.Or(err, saved.Load(p)) == nil && slices.Equal(saved.Entries(), l.epochs.Entries()) {
+	if err == nil && saved.Load(p) == nil && slices.Equal(saved.Entries(), l.epochs.Entries()) {
 		l.epochs.SetSaved(version)
 	}
 	defer l.forgetCompleted(0) // the high watermark had passed all markers

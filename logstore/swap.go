@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"cmp"
 	"errors"
 	"math"
 	"slices"
@@ -38,7 +37,13 @@ func (l *Log) withSwaps(run func() error) error {
 		return err
 	}
 	l.swapping.Store(true)
-	err := cmp.Or(l.markChanged(), l.Flush(), l.dir.save(l))
+	err := l.markChanged()
+	if err == nil {
+		err = l.Flush()
+	}
+	if err == nil {
+		err = l.dir.save(l)
+	}
 	if err == nil {
 		err = run()
 	}
@@ -57,7 +62,10 @@ func (l *Log) removeUnswapped() error {
 	}
 	for _, e := range entries {
 		if name, suffix := cutTemporary(e.Name); suffix != "" && !e.IsDir && isSegmentFile(name) {
-			if err := cmp.Or(l.dir.removeIfExists(l.file(e.Name)), l.dir.syncFolder(l.path)); err != nil {
+			if err := l.dir.removeIfExists(l.file(e.Name)); err != nil {
+				return err
+			}
+			if err := l.dir.syncFolder(l.path); err != nil {
 				return err
 			}
 		}

@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -137,7 +136,11 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	undo := l.emptyLineage(offset)
 	l.logStart.Store(offset)
 	l.highWatermark.Store(min(committed, offset))
-	if err := cmp.Or(l.dir.save(l), l.exportStart()); err != nil {
+	err := l.dir.save(l)
+	if err == nil {
+		err = l.exportStart()
+	}
+	if err != nil {
 		l.logStart.Store(start)
 		undo()
 		l.highWatermark.Store(committed)
@@ -270,7 +273,10 @@ func (l *Log) discard(s *segment) error {
 	l.namesDirty.Store(true)
 	s.retire()
 	l.reports.forget(s.path(), 0)
-	err := l.dir.removeIfExists(s.path())
+	if err := l.dir.removeIfExists(s.path()); err != nil {
+		return err // a segment that stays needs its transaction index
+	}
+	var err error
 	for x := range s.indexes() {
 		err = errors.Join(err, l.dir.removeIfExists(x.Path))
 	}

@@ -30,7 +30,8 @@ func (c *chooser) run(ctx context.Context) {
 		changed := c.controller.Changed()
 		if c.voter.Leading() {
 			step, cancel := context.WithTimeout(ctx, stepTime)
-			err := errors.Join(c.choose(step, c.controller.Image()), c.dropNewcomers(step, c.controller.Image()))
+			err := c.choose(step, c.controller.Image())
+			err = errors.Join(err, c.dropNewcomers(step, c.controller.Image()))
 			cancel()
 			if failed++; err == nil {
 				failed = 0

@@ -236,7 +236,11 @@ func (j *Joinable) grow(ctx context.Context) error {
 	}
 	// What a member does at its start. A full disk must not end the node: the next start then only looks like one after a crash.
 	evidence := j.broker.Dirs.Inventory
-	if err := errors.Join(evidence.SaveEpoch(j.epoch), evidence.Save(ctx, j.controller, true)); err != nil {
+	err := evidence.SaveEpoch(j.epoch)
+	if err == nil {
+		err = evidence.Save(ctx, j.controller, true)
+	}
+	if err != nil {
 		j.opts.Logger.Warn("cannot save what the log directories have", "err", err)
 	}
 	descriptors := settings.DescriptorsOf(j.opts.Values)

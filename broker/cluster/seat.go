@@ -204,7 +204,8 @@ func (s *seat) tidy(ctx context.Context) error {
 	if s.keyring.Follow(image); s.listed() {
 		return nil
 	}
-	return errors.Join(s.opts.DiscardVoter(s.dir()), s.upkeep.ForgetSigner())
+	discardErr := s.opts.DiscardVoter(s.dir())
+	return errors.Join(discardErr, s.upkeep.ForgetSigner()) // a former voter must not keep the key in any case
 }
 
 // vote does the work of a voter until the cluster removes it, and then connects to the other voters.

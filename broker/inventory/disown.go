@@ -18,7 +18,10 @@ func (v *Inventory) Disown() error {
 			}
 		}
 		for _, f := range d.Futures() {
-			if err := errors.Join(d.PromoteFuture(f), d.MarkStray(f.Topic, f.Partition)); err != nil {
+			if err := d.PromoteFuture(f); err != nil {
+				return err
+			}
+			if err := d.MarkStray(f.Topic, f.Partition); err != nil {
 				return err
 			}
 		}
@@ -27,7 +30,10 @@ func (v *Inventory) Disown() error {
 				return err
 			}
 		}
-		if err := errors.Join(d.Offline(), d.fs.SyncDir(d.Path())); err != nil {
+		if err := d.Offline(); err != nil {
+			return err
+		}
+		if err := d.fs.SyncDir(d.Path()); err != nil {
 			return err
 		}
 	}

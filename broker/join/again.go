@@ -165,5 +165,8 @@ func (n Newcomer) setAside(paths ...string) error {
 		}
 	}
 	n.Logger.Warn("this node joins again with its id and its logs, and sets its stale files aside", "suffix", suffix)
-	return errors.Join(f.FS.SyncDir(f.Path()), f.FS.SyncDir(f.MetadataDir))
+	if err := f.FS.SyncDir(f.Path()); err != nil {
+		return err
+	}
+	return f.FS.SyncDir(f.MetadataDir)
 }

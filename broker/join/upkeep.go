@@ -215,5 +215,6 @@ func (u Upkeep) ForgetSigner() error {
 	if k.signer.Swap(nil) == nil {
 		return nil
 	}
-	return errors.Join(k.folder.remove(authorityFile), k.editHistory(func(h *history) { h.Voting = nil }))
+	err := k.folder.remove(authorityFile)
+	return errors.Join(err, k.editHistory(func(h *history) { h.Voting = nil }))
 }

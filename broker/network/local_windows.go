@@ -42,14 +42,14 @@ func listenLocal(ctx context.Context, path string) (net.Listener, error) {
 	}
 	l := &localListener{Listener: socket, secret: rand.Text()}
 	if l.file, err = system.CreatePrivate(path); err != nil {
-		return nil, cmp.Or(err, socket.Close())
+		return nil, errors.Join(err, socket.Close())
 	}
 	if _, err = fmt.Fprintln(l.file, socket.Addr().(*net.TCPAddr).Port, l.secret); err == nil {
 		const behindText = 1 << 20 // nobody can read a locked byte
 		err = windows.LockFileEx(windows.Handle(l.file.Fd()), windows.LOCKFILE_EXCLUSIVE_LOCK, 0, 1, 0, &windows.Overlapped{Offset: behindText})
 	}
 	if err != nil {
-		return nil, cmp.Or(err, l.Close())
+		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil
 }
@@ -97,7 +97,7 @@ func dialLocal(ctx context.Context, path string) (net.Conn, error) {
 		return nil, err
 	}
 	if _, err := io.WriteString(nc, secret); err != nil {
-		return nil, cmp.Or(err, nc.Close())
+		return nil, errors.Join(err, nc.Close())
 	}
 	return nc, nil
 }

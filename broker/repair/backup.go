@@ -78,7 +78,10 @@ func (o Options) writeBackup(ctx context.Context, w io.Writer) (err error) {
 	write := func(s store.Store) error {
 		kvs, _, err := s.Range(ctx, metadata.TopicKey(metadata.SchemasTopic))
 		hasSchemas = len(kvs) > 0
-		return errors.Join(err, metadata.WriteBackup(ctx, s, w))
+		if err != nil {
+			return err
+		}
+		return metadata.WriteBackup(ctx, s, w)
 	}
 	switch folder := logdirs.MetadataFolder(o.Values); {
 	case o.Files.Read == nil:

@@ -347,7 +347,9 @@ func (im *importer) configureGroups(ctx context.Context, groups map[string]map[s
 func (im *importer) adopt(ctx context.Context) error {
 	for _, dir := range im.n.dirs.All {
 		// Close returns no error if the directory was offline before.
-		if err := errors.Join(dir.Close(), dir.Offline()); err != nil {
+		err := dir.Close()
+		err = errors.Join(err, dir.Offline())
+		if err != nil {
 			return fmt.Errorf("log directory %s: %w", dir.Path(), err)
 		}
 	}

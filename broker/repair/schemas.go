@@ -162,7 +162,13 @@ func (n *stopped) restoreSchemas(ctx context.Context, s schemas, out io.Writer) 
 	if log, err = n.openLog(dir, logstore.FoundLog{Topic: metadata.SchemasTopic, TopicID: s.topic}); err != nil {
 		return err
 	}
-	if err := errors.Join(log.AppendAsFollower(run), log.Flush(), registry.SkipIDs(ctx, n.store)); err != nil {
+	if err := log.AppendAsFollower(run); err != nil {
+		return fmt.Errorf("restoring the schemas: %w", err)
+	}
+	if err := log.Flush(); err != nil {
+		return fmt.Errorf("restoring the schemas: %w", err)
+	}
+	if err := registry.SkipIDs(ctx, n.store); err != nil {
 		return fmt.Errorf("restoring the schemas: %w", err)
 	}
 	fmt.Fprintln(out, "the schemas come from the backup: later ones are lost, unless another broker has them")

@@ -2,7 +2,6 @@ package repair
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"io"
 
@@ -63,7 +62,10 @@ func (n *stopped) rebuildWithBucket(ctx context.Context, r *restore.Restore, fro
 	if err = rollback.SkipProducers(ctx, n.store, n.controller.Image(), n.Now()); err == nil {
 		err = r.BringOffsets(ctx, len(others) > 0, f.shares.read)
 	}
-	if err := cmp.Or(err, r.Settle(ctx)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := r.Settle(ctx); err != nil {
 		return err
 	}
 	if err := n.endRebuild(ctx, f, adopted, others, r.Out); err != nil {

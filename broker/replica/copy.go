@@ -185,7 +185,10 @@ func (p *Partition) replaceLog(ctx context.Context, future *logstore.Log, limit 
 	if _, same, err := samePurges(log, future); err != nil || !same {
 		return false, err
 	}
-	if err := errors.Join(log.Load(), future.PrepareWrite()); err != nil {
+	if err := log.Load(); err != nil {
+		return false, err
+	}
+	if err := future.PrepareWrite(); err != nil {
 		return false, err
 	}
 	// copyNext is necessary even if both logs have the same end. If this replica is a follower, it may have truncated its log

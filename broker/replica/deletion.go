@@ -33,10 +33,10 @@ func (p *Partition) commitStartInSync(leaderEpoch int32, start int64) (reached, 
 	return reached, missed, nil
 }
 
-// repeatDeletion deletes what an earlier leader has deleted, if this broker is about to lead. It needs `following`.
+// repeatDeletion deletes what an earlier leader has deleted, before this broker leads. It needs `following`.
 func (p *Partition) repeatDeletion(s *metadata.PartitionState) error {
 	d := s.Deleted
-	if d == nil || s.Leader != p.nodeID || s.LeaderEpoch <= p.State().LeaderEpoch || s.History != p.history {
+	if d == nil || s.History != p.history {
 		return nil
 	}
 	return p.onLog(func(log *logstore.Log) error {

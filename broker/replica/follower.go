@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 
@@ -127,5 +126,8 @@ func (l followerLog) StartWith(start int64, producers []byte) error {
 	if err := l.TruncateFullyAndStartAt(start); err != nil || producers == nil {
 		return err
 	}
-	return cmp.Or(l.SetProducers(producers), l.Flush())
+	if err := l.SetProducers(producers); err != nil {
+		return err
+	}
+	return l.Flush()
 }

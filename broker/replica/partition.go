@@ -34,11 +34,12 @@ type Partition struct {
 
 	// mu guards the role. Appends and fetches hold its read lock. So a change of leader waits for them, and no append
 	// or fetch runs in an old epoch.
-	mu       sync.RWMutex
-	state    *metadata.PartitionState // never changed in place; usually a part of the image, because a copy would double the size of a Partition
-	ledFrom  int64                    // the log end when this broker began to lead
-	stopped  bool
-	yielding atomic.Bool // see YieldToTier; changes only under mu
+	mu         sync.RWMutex
+	state      *metadata.PartitionState // never changed in place; usually a part of the image, because a copy would double the size of a Partition
+	ledFrom    int64                    // the log end when this broker began to lead
+	stopped    bool
+	yielding   atomic.Bool // see YieldToTier; changes only under mu
+	unprepared atomic.Bool // a step of the election has failed; changes only under mu
 
 	txnsInDoubt bool // guarded by mu; see txns.go
 
@@ -134,17 +135,20 @@ func (p *Partition) Apply(s metadata.PartitionState) error { return p.apply(&s) 
 func (p *Partition) apply(s *metadata.PartitionState) error {
 	p.following.Lock()
 	defer p.following.Unlock()
+	var prepareErr error
 	if s.Leader == p.nodeID && s.LeaderEpoch > p.State().LeaderEpoch {
 		p.flushBeforeLeading(s)
-		if latest, _ := p.Log().LatestEpoch(); latest > s.LeaderEpoch { // only then does `lead` change a file
-			_ = p.Log().PrepareWrite() // `lead` gets the error too
-		}
+		prepareErr = p.prepareElection(s)
 	}
-	return cmp.Or(p.repeatDeletion(s), p.setState(s), p.yield())
+	stateErr := p.setState(s, prepareErr == nil)
+	if err := cmp.Or(prepareErr, stateErr); err != nil {
+		return err
+	}
+	return p.finishElection()
 }
 
-// setState needs `following`.
-func (p *Partition) setState(s *metadata.PartitionState) error {
+// setState needs `following`. A new leader that is not prepared does not serve; see election.go.
+func (p *Partition) setState(s *metadata.PartitionState, prepared bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.stopped || s.Damaged && len(s.Replicas) == 0 || s.LeaderEpoch < p.state.LeaderEpoch || s.LeaderEpoch == p.state.LeaderEpoch && s.PartitionEpoch < p.state.PartitionEpoch {
@@ -158,12 +162,14 @@ func (p *Partition) setState(s *metadata.PartitionState) error {
 	}
 	p.state = s
 	if newEpoch || s.Leader != p.nodeID {
+		p.unprepared.Store(!prepared)
 		p.yielding.Store(s.Leader == p.nodeID && !s.Copy.Awaits(p.nodeID) && p.mustYield())
 	}
 	if s.Leader == p.nodeID {
 		p.changes.add(*before, *s)
 		if newEpoch {
 			if err := p.lead(s); err != nil {
+				p.unprepared.Store(true)
 				p.wake()
 				return fmt.Errorf("partition %s-%d: start of leader epoch %d: %w", p.topic, p.id, s.LeaderEpoch, err)
 			}
@@ -224,7 +230,7 @@ func (p *Partition) checkLeaderLocked(callersEpoch int32) error {
 		return kerr.FencedLeaderEpoch
 	case callersEpoch > p.state.LeaderEpoch:
 		return kerr.UnknownLeaderEpoch
-	case p.state.Leader != p.nodeID || p.yielding.Load() || p.state.Copy.Awaits(p.nodeID):
+	case p.state.Leader != p.nodeID || p.electionPending() || p.state.Copy.Awaits(p.nodeID):
 		return kerr.NotLeaderForPartition
 	}
 	return nil

@@ -104,6 +104,7 @@ func (s *Set) applyRole(image *metadata.Image, p *Partition, state *metadata.Par
 		return
 	}
 	if err := p.apply(state); err != nil && !errors.Is(err, logstore.ErrOffline) {
+		s.postponed.Store(true)
 		s.opts.Logger.Error("a partition cannot become leader or follower", "topic", p.topic, "partition", p.id, "err", err)
 	}
 }

@@ -75,7 +75,7 @@ type Set struct {
 	started      bool
 	found        map[*logstore.Dir][]logstore.FoundLog // see Expect
 	holds        map[Key]Hold                          // see Expect; guarded by mu
-	postponed    atomic.Bool                           // a log could not be opened for a temporary reason, so Reopen has to open it
+	postponed    atomic.Bool                           // a step has failed that Reopen has to retry
 	undeleted    map[*logstore.Dir][]logstore.FoundLog // see deleteLater; guarded by applyMu
 	// interrupted has the moves that the last stop interrupted, with their target directories.
 	interrupted map[topicPartition]*logstore.Dir

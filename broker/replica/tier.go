@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"fmt"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/internal/replication"
@@ -43,35 +41,7 @@ func (p *Partition) mustYield() bool {
 
 // YieldToTier lets the log of a new leader continue what is uploaded: the bucket wins, so that none of its offsets is used twice. Apply has
 // tried this already, and the leader does not serve until it has succeeded.
-func (p *Partition) YieldToTier() error {
-	if !p.yielding.Load() {
-		return nil
-	}
-	p.following.Lock()
-	defer p.following.Unlock()
-	return p.yield()
-}
-
-// yield needs `following`.
-func (p *Partition) yield() error {
-	if !p.yielding.Load() {
-		return nil
-	}
-	t := p.Tier()
-	if p.superseded() { // the pointer can be a later leader's, and an emptied log would follow that one without its producers
-		return nil
-	}
-	if err := p.yieldLog(t); err != nil {
-		return fmt.Errorf("partition %s-%d cannot continue its tier: %w", p.topic, p.id, err)
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	defer p.wake()
-	p.yielding.Store(false)
-	err := p.lead(p.state)
-	p.advance(0)
-	return err
-}
+func (p *Partition) YieldToTier() error { return p.retryElection() }
 
 // superseded reports whether the newest metadata has a leader epoch that is not applied yet.
 func (p *Partition) superseded() bool {

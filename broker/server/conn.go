@@ -386,7 +386,11 @@ func (c *conn) handle(ctx, waits context.Context, frame []byte) (err error) {
 	}
 	c.software.Learn(pr.Body)
 	r := &api.Request{Request: pr, Software: c.software, Identity: c.identity, SASL: c.session, Listener: c.listener, ClientHost: c.host, LocalHost: c.local, Received: c.s.opts.Now(), Sender: c.sender, Reserve: c.handlerReserve}
-	if err := errors.Join(c.checkSession(r), c.speakForVisitor(r)); err != nil {
+	err = c.checkSession(r)
+	if err == nil {
+		err = c.speakForVisitor(r)
+	}
+	if err != nil {
 		if free != nil {
 			free()
 		}

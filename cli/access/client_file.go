@@ -1,8 +1,8 @@
 package access
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -55,7 +55,7 @@ func writeClientFile(ctx context.Context, c *call.Call, a *call.Admin, path stri
 		return err
 	}
 	_, err = f.Write(clientfile.Format(p))
-	if err = cmp.Or(err, f.Close()); err != nil {
+	if err = errors.Join(err, f.Close()); err != nil {
 		os.Remove(path)
 	}
 	return err

@@ -1,7 +1,6 @@
 package container
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -40,7 +39,10 @@ func (s *Setup) runCommands() error {
 		}
 		s.Properties[c.key], s.added[c.key] = value, true
 	}
-	return errors.Join(s.substitute(hostnameCommand), s.substitute("PORT_COMMAND"))
+	if err := s.substitute(hostnameCommand); err != nil {
+		return err
+	}
+	return s.substitute("PORT_COMMAND")
 }
 
 // substitute replaces _{name} in all values by the output of the command in this variable.

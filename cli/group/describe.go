@@ -2,7 +2,6 @@ package group
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -142,7 +141,16 @@ func (d *description) print(out *terminal.Terminal) error {
 	if records := d.TotalLag - max(d.Lag, 0); records > 0 {
 		table.Row("No commit:", terminal.Count(len(d.Uncommitted), "partition")+" with "+terminal.Count(int64(records), "record")+", which the lag includes")
 	}
-	return errors.Join(table.Flush(), d.printPartitions(out), d.printMembers(out), d.printHistory(out))
+	if err := table.Flush(); err != nil {
+		return err
+	}
+	if err := d.printPartitions(out); err != nil {
+		return err
+	}
+	if err := d.printMembers(out); err != nil {
+		return err
+	}
+	return d.printHistory(out)
 }
 
 func (d *description) printPartitions(out *terminal.Terminal) error {

@@ -121,7 +121,8 @@ func (s *strayCommand) print(ctx context.Context, pieces []piece) error {
 		_, err := line.WriteTo(out)
 		return err
 	})
-	return cmp.Or(err, out.Flush())
+	flushErr := out.Flush()
+	return cmp.Or(err, flushErr)
 }
 
 func (s *strayCommand) write(ctx context.Context) error {
@@ -132,7 +133,10 @@ func (s *strayCommand) write(ctx context.Context) error {
 	p := Producer{Call: s.Call, Topic: s.to, notesNewTopic: true, refusesMirror: true}
 	n, err := p.run(ctx, "offset", func(to *production, ctx context.Context) error {
 		return s.reader.Each(func(r *kgo.Record) error {
-			if err := cmp.Or(ctx.Err(), to.openTopic(ctx)); err != nil {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			if err := to.openTopic(ctx); err != nil {
 				return err
 			}
 			if r.Topic = s.to; s.partition != "" || len(to.topic.leaders) == 1 {

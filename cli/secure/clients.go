@@ -77,7 +77,9 @@ ssl.truststore.location=%s
 sasl.password=%s
 ssl.ca.location=%s
 `, address, s.password, s.CAFile())
-	return errors.Join(s.write(caFile, s.authority.CertificatePEM()), s.write(rdkafkaFile, rdkafka), s.write(javaFile, java))
+	err := s.write(caFile, s.authority.CertificatePEM())
+	err = errors.Join(err, s.write(rdkafkaFile, rdkafka))
+	return errors.Join(err, s.write(javaFile, java))
 }
 
 // forJava escapes a value of a properties file, which Java reads as Latin-1.

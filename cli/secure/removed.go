@@ -21,7 +21,9 @@ func (s *Site) giveUp() {
 		}
 		err = errors.Join(err, oserr.Patiently(func() error { return os.RemoveAll(s.path(name)) }))
 	}
-	if err = errors.Join(err, s.files.SyncDir(s.path(ownFolder)), s.files.SyncDir(s.path(clientFolder))); err != nil {
+	err = errors.Join(err, s.files.SyncDir(s.path(ownFolder)))
+	err = errors.Join(err, s.files.SyncDir(s.path(clientFolder)))
+	if err != nil {
 		s.logger.Error("this removed node may still have the password of admin and the key that clients trust", "err", err)
 		return
 	}

@@ -164,7 +164,9 @@ func (s *Site) Configure(c broker.Config) broker.Config {
 	}
 	c.Ready = func(started broker.Started) {
 		s.address = started.Address
-		if err := errors.Join(s.writeClientFiles(s.servers()), s.settle()); err != nil {
+		err := s.writeClientFiles(s.servers())
+		err = errors.Join(err, s.settle())
+		if err != nil {
 			s.logger.Error("cannot update the files of --secure", "err", err)
 		}
 		ready(started)

@@ -80,7 +80,7 @@ func Force(ctx context.Context, o ForceOptions) (kept string, err error) {
 	if interrupted {
 		err = deleteMember(o.Dir) // a start has left at most an identity
 	} else if err = o.build(ctx, work, id, me); err != nil {
-		return "", cmp.Or(err, removeAll(work))
+		return "", errors.Join(err, removeAll(work))
 	} else {
 		kept, err = moveMemberAway(o.Dir)
 	}
@@ -90,7 +90,10 @@ func Force(ctx context.Context, o ForceOptions) (kept string, err error) {
 	if err := rename(datadir.ToMemberDir(work), datadir.ToMemberDir(o.Dir)); err != nil {
 		return "", err
 	}
-	return kept, cmp.Or(atomicfile.SyncDir(o.Dir), removeAll(work))
+	if err := atomicfile.SyncDir(o.Dir); err != nil {
+		return kept, err
+	}
+	return kept, removeAll(work)
 }
 
 func examine(dir string) (id *identity, me Survivor, err error) {
@@ -149,7 +152,10 @@ func readLog(dir string, open func(*zap.Logger, string, *walpb.Snapshot) (*wal.W
 
 // build makes the files of the new cluster in the directory `work`. The identity comes last, and shows that they are complete.
 func (o ForceOptions) build(ctx context.Context, work string, old *identity, me Survivor) error {
-	if err := cmp.Or(removeAll(work), os.Mkdir(work, 0o700)); err != nil {
+	if err := removeAll(work); err != nil {
+		return err
+	}
+	if err := os.Mkdir(work, 0o700); err != nil {
 		return err
 	}
 	for _, folder := range []func(string) string{datadir.ToSnapDir, datadir.ToWALDir} {
@@ -157,7 +163,13 @@ func (o ForceOptions) build(ctx context.Context, work string, old *identity, me 
 			return err
 		}
 	}
-	if err := cmp.Or(os.Chmod(datadir.ToMemberDir(work), 0o700), os.Chmod(datadir.ToSnapDir(work), 0o700), os.Chmod(datadir.ToBackendFileName(work), 0o600)); err != nil {
+	if err := os.Chmod(datadir.ToMemberDir(work), 0o700); err != nil {
+		return err
+	}
+	if err := os.Chmod(datadir.ToSnapDir(work), 0o700); err != nil {
+		return err
+	}
+	if err := os.Chmod(datadir.ToBackendFileName(work), 0o600); err != nil {
 		return err
 	}
 	opts := Options{Dir: work, NodeID: me.NodeID, Logger: o.Logger}
@@ -191,7 +203,10 @@ func (o ForceOptions) build(ctx context.Context, work string, old *identity, me 
 		}
 	}
 	id.Origin.Replaces = append(old.Origin.Replaces, old.Origin.Cluster)
-	return cmp.Or(atomicfile.SyncDir(datadir.ToSnapDir(work)), id.write(work))
+	if err := atomicfile.SyncDir(datadir.ToSnapDir(work)); err != nil {
+		return err
+	}
+	return id.write(work)
 }
 
 // replay applies the whole log to the database, and returns its revision. A follower learns last that an entry is committed, so the
@@ -203,7 +218,7 @@ func replay(ctx context.Context, opts *Options) (revision int64, err error) {
 		return 0, err
 	}
 	err = w.Save(&raftpb.HardState{Term: new(max(state.GetTerm(), end.term) + 1), Commit: new(end.index)}, nil)
-	if err = cmp.Or(err, w.Close()); err != nil {
+	if err = errors.Join(err, w.Close()); err != nil {
 		return 0, err
 	}
 	fatal, closing := newFatalHook(opts.OnFatal, os.Exit), new(atomic.Bool)
@@ -237,7 +252,10 @@ func replay(ctx context.Context, opts *Options) (revision int64, err error) {
 // planned compaction for its lowest revision, so no watch can continue from the old cluster.
 func forgetCluster(dir string, revision int64) error {
 	snapshots, err := os.ReadDir(datadir.ToSnapDir(dir))
-	if err = cmp.Or(err, removeAll(datadir.ToWALDir(dir))); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := removeAll(datadir.ToWALDir(dir)); err != nil {
 		return err
 	}
 	for _, f := range snapshots {
@@ -258,10 +276,15 @@ func forgetCluster(dir string, revision int64) error {
 			}
 		}
 		meta := tx.Bucket(schema.Meta.Name())
-		return errors.Join(err, meta.Delete(schema.MetaConsistentIndexKeyName),
-			meta.Put(schema.ScheduledCompactKeyName, mvcc.RevToBytes(mvcc.Revision{Main: revision}, mvcc.NewRevBytes())))
+		if err != nil {
+			return err
+		}
+		if err := meta.Delete(schema.MetaConsistentIndexKeyName); err != nil {
+			return err
+		}
+		return meta.Put(schema.ScheduledCompactKeyName, mvcc.RevToBytes(mvcc.Revision{Main: revision}, mvcc.NewRevBytes()))
 	})
-	return cmp.Or(err, db.Close())
+	return errors.Join(err, db.Close())
 }
 
 // cutLog lets the log of the new cluster begin with a snapshot. Otherwise a new member would get only the entries, which lack the old keys.
@@ -276,5 +299,9 @@ func cutLog(dir string, member uint64) error {
 	}
 	state.Commit = new(end.index) // etcd ignores a snapshot that is not committed
 	snapshot := &walpb.Snapshot{Index: new(applied), Term: new(end.term), ConfState: &raftpb.ConfState{Voters: []uint64{member}}}
-	return cmp.Or(w.Save(state, nil), w.SaveSnapshot(snapshot), w.Close())
+	err = w.Save(state, nil)
+	if err == nil {
+		err = w.SaveSnapshot(snapshot)
+	}
+	return errors.Join(err, w.Close())
 }

@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,7 +77,10 @@ func (r roster) createFiles(cfg config.ServerConfig) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(db.Close(), atomicfile.SyncDir(cfg.SnapDir())); err != nil {
+	if err := db.Close(); err != nil {
+		return err
+	}
+	if err := atomicfile.SyncDir(cfg.SnapDir()); err != nil {
 		return err
 	}
 	ids, err := proto.Marshal(&pb.Metadata{NodeID: new(uint64(r.own)), ClusterID: new(uint64(r.cluster))})

@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -150,7 +149,7 @@ func purgeLog(dir string) error {
 		if err != nil {
 			return err
 		}
-		err = cmp.Or(os.Remove(path), lock.Close())
+		err = errors.Join(os.Remove(path), lock.Close())
 		if err != nil {
 			return err
 		}

@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"crypto/rand"
 	"errors"
 	"io"
@@ -76,7 +75,7 @@ func openCopy(path string, _ int, _ os.FileMode) (*os.File, error) {
 		return nil, err
 	}
 	if _, err := io.Copy(copied, original); err != nil {
-		return nil, cmp.Or(err, copied.Close())
+		return nil, errors.Join(err, copied.Close())
 	}
 	return copied, nil
 }

@@ -180,7 +180,10 @@ func (p *peers) discardMember(reason error) error {
 	p.member.Store(nil)
 	id := *p.identity.Load()
 	id.Directory, id.Origin = crand.Text(), nil
-	if err := cmp.Or(p.save(id), atomicfile.SyncDir(p.dir)); err != nil {
+	if err := p.save(id); err != nil {
+		return fmt.Errorf("metadata store: %w", err)
+	}
+	if err := atomicfile.SyncDir(p.dir); err != nil {
 		return fmt.Errorf("metadata store: %w", err)
 	}
 	return nil

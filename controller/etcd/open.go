@@ -436,7 +436,7 @@ func (s *Store) Close() (err error) {
 			}
 		default:
 		}
-		err = cmp.Or(err, s.lock.Close())
+		err = errors.Join(err, s.lock.Close())
 	})
 	return err
 }

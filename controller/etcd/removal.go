@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -167,11 +166,20 @@ func retireMember(dir string) error {
 func deleteMember(dir string) error {
 	folder := datadir.ToMemberDir(dir)
 	trash := folder + "-removed"
-	err := cmp.Or(removeAll(trash), rename(folder, trash))
+	err := removeAll(trash)
+	if err == nil {
+		err = rename(folder, trash)
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err = cmp.Or(err, atomicfile.SyncDir(dir), removeAll(trash)); err != nil {
+	if err == nil {
+		err = atomicfile.SyncDir(dir)
+	}
+	if err == nil {
+		err = removeAll(trash)
+	}
+	if err != nil {
 		return fmt.Errorf("metadata store: cannot delete the files of a removed voter: %w", err)
 	}
 	return nil

@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -26,7 +25,10 @@ func SetAside(dir string) (kept string, err error) {
 	}
 	defer lock.Close()
 	kept, err = moveMemberAway(dir)
-	return kept, cmp.Or(err, atomicfile.SyncDir(dir))
+	if err != nil {
+		return kept, err
+	}
+	return kept, atomicfile.SyncDir(dir)
 }
 
 // ReadStopped gives `read` all that a stopped member has. One of several voters cannot open its store alone, so it gets a copy.
@@ -62,7 +64,13 @@ func ReadStopped(ctx context.Context, dir string, nodeID int32, logger *slog.Log
 
 // copyAlone fills opts.Dir with the keys of the member in `from`, without its cluster.
 func copyAlone(ctx context.Context, from string, opts *Options) error {
-	if err := cmp.Or(removeAll(opts.Dir), os.Mkdir(opts.Dir, 0o700), os.MkdirAll(datadir.ToSnapDir(opts.Dir), 0o700)); err != nil {
+	if err := removeAll(opts.Dir); err != nil {
+		return err
+	}
+	if err := os.Mkdir(opts.Dir, 0o700); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(datadir.ToSnapDir(opts.Dir), 0o700); err != nil {
 		return err
 	}
 	for _, folder := range []func(string) string{datadir.ToSnapDir, datadir.ToWALDir} {

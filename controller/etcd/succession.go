@@ -92,7 +92,10 @@ func (p *peers) checkSuccession(ctx context.Context) error {
 }
 
 func remember(mark string) error {
-	return cmp.Or(os.WriteFile(mark, nil, 0o600), atomicfile.SyncDir(filepath.Dir(mark)))
+	if err := os.WriteFile(mark, nil, 0o600); err != nil {
+		return err
+	}
+	return atomicfile.SyncDir(filepath.Dir(mark))
 }
 
 var errOvertaken = errors.New("metadata store: this disk is from before the cluster got more voters; if it has not served since it was copied, " +

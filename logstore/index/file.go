@@ -8,7 +8,6 @@ package index
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -156,7 +155,10 @@ func (x *File) PrepareSync(o Opener) error {
 	if !x.unsynced {
 		return nil
 	}
-	return errors.Join(x.open(o), x.Flush(o))
+	if err := x.open(o); err != nil {
+		return err
+	}
+	return x.Flush(o)
 }
 
 // BeginSync follows PrepareSync. It returns the file, or nil if the file needs no sync. The caller syncs and releases

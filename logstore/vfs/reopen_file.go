@@ -1,7 +1,6 @@
 package vfs
 
 import (
-	"cmp"
 	"errors"
 	"io/fs"
 	"sync"
@@ -30,7 +29,7 @@ func (f *reopenedFile) park() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.inner != nil {
-		f.inner, f.closeErr = nil, cmp.Or(f.closeErr, f.inner.Close())
+		f.inner, f.closeErr = nil, errors.Join(f.closeErr, f.inner.Close())
 	}
 }
 
@@ -96,7 +95,12 @@ func (f *reopenedFile) Truncate(size int64) error {
 }
 
 // Sync also covers what earlier handles have written: Windows has one cache for each file.
-func (f *reopenedFile) Sync() error { return cmp.Or(f.use(File.Sync), f.closeError()) }
+func (f *reopenedFile) Sync() error {
+	if err := f.use(File.Sync); err != nil {
+		return err
+	}
+	return f.closeError()
+}
 
 func (f *reopenedFile) closeError() error {
 	f.mu.Lock()

@@ -17,7 +17,10 @@ func (OS) OpenVolume(dir string) (Volume, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = errors.Join(unix.Uname(&name), unix.Fstatfs(f.fd, &space), unix.Fstat(f.fd, &st)); err == nil {
+	err = unix.Uname(&name)
+	err = errors.Join(err, unix.Fstatfs(f.fd, &space))
+	err = errors.Join(err, unix.Fstat(f.fd, &st))
+	if err == nil {
 		if trustsSyncfs(unix.ByteSliceToString(name.Release[:]), uint32(space.Type)) {
 			return osVolume{f, uint64(st.Dev)}, nil
 		}

@@ -1,7 +1,6 @@
 package jsonschema
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -257,7 +256,7 @@ func (c *comparison) conditional(n *node) bool {
 // closure says with additionalProperties and items what n says with unevaluatedProperties and unevaluatedItems. It is stricter than n if n is
 // conditional, and nil if n has neither keyword.
 func (c *comparison) closure(n *node) *node {
-	if closure, ok := c.closures[n]; ok || cmp.Or(n.unevaluated(object), n.unevaluated(array)) == nil {
+	if closure, ok := c.closures[n]; ok || (n.unevaluated(object) == nil && n.unevaluated(array) == nil) {
 		return closure
 	}
 	o, a := &objectRules{additional: n.unevaluated(object)}, &arrayRules{rest: n.unevaluated(array)}

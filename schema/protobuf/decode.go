@@ -1,7 +1,6 @@
 package protobuf
 
 import (
-	"cmp"
 	"errors"
 	"io"
 	"math"
@@ -38,7 +37,10 @@ func (s *Schema) Decode(o *codec.Output, f codec.Framed) error {
 	} else {
 		err = r.message(m, data, 0)
 	}
-	return cmp.Or(err, o.Full())
+	if err != nil {
+		return err
+	}
+	return o.Full()
 }
 
 // protoReader decodes messages in the binary format of Protobuf. It shows the fields that the message has. It leaves out the fields that the

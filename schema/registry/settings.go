@@ -130,7 +130,10 @@ func (s *State) SetConfig(subject string, update Config) (Change, error) {
 	if update.Policy != "" && update.Policy != Strict && update.Policy != Lenient {
 		return Change{}, Errorf(InvalidConfig, "Invalid compatibilityPolicy %.40q: use STRICT or LENIENT", update.Policy)
 	}
-	err := cmp.Or(checkName(subject), update.DefaultRuleSet.check(), update.OverrideRuleSet.check(), s.writable(subject))
+	err := cmp.Or(checkName(subject), update.DefaultRuleSet.check(), update.OverrideRuleSet.check())
+	if err == nil {
+		err = s.writable(subject)
+	}
 	if err == nil && update.Alias != nil {
 		err = checkName(Qualify(ContextOf(subject), *update.Alias))
 	}

@@ -1,7 +1,6 @@
 package reset
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -145,7 +144,10 @@ func (s *Series) markDirs(fsys vfs.FS, dirs []*logstore.Dir) error {
 		if _, absent := fsys.Stat(name); wanted && absent != nil {
 			err = vfs.WriteFileAtomic(fsys, dir.Path(), name, nil)
 		} else if !wanted && absent == nil {
-			err = cmp.Or(fsys.Remove(name), fsys.SyncDir(dir.Path()))
+			err = fsys.Remove(name)
+			if err == nil {
+				err = fsys.SyncDir(dir.Path())
+			}
 		}
 		if err != nil {
 			return err

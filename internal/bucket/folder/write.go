@@ -1,7 +1,6 @@
 package folder
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -56,7 +55,7 @@ func write(root *os.Root, name string, body io.ReaderAt, size int64) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	return cmp.Or(err, f.Close())
+	return errors.Join(err, f.Close())
 }
 
 func publish(root *os.Root, temp, key string) (err error) {
@@ -84,9 +83,12 @@ func syncFolder(root *os.Root, name string) error {
 		return err
 	}
 	if system.Windows { // this handle lacks the right
-		return cmp.Or(dir.Close(), unlessGone(atomicfile.SyncDir(dir.Name())))
+		if err := dir.Close(); err != nil {
+			return err
+		}
+		return unlessGone(atomicfile.SyncDir(dir.Name()))
 	}
-	return cmp.Or(dir.Sync(), dir.Close())
+	return errors.Join(dir.Sync(), dir.Close())
 }
 
 // tidy removes the files of killed writers from time to time.

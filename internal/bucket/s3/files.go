@@ -137,7 +137,7 @@ func withPaths(settings, keys profiles, load func(settings, keys []string)) erro
 				defer oserr.Patiently(func() error { return os.Remove(decoded.Name()) })
 				paths[i] = decoded.Name()
 				_, err = decoded.WriteString(file.text)
-				err = cmp.Or(err, decoded.Close())
+				err = errors.Join(err, decoded.Close())
 			}
 			if err != nil {
 				return fmt.Errorf("save %s as UTF-8 without a byte order mark: %w", file.path, err)

@@ -77,7 +77,10 @@ func show(c *call.Call, rules []total) error {
 
 func list(_ context.Context, c *call.Call, brokers []*broker, id int) error {
 	noteChaos(c, brokers)
-	return cmp.Or(show(c, sum(brokers, id)), gap(c, brokers))
+	if err := show(c, sum(brokers, id)); err != nil {
+		return err
+	}
+	return gap(c, brokers)
 }
 
 func wait(ctx context.Context, c *call.Call, brokers []*broker, id int) error {
@@ -120,8 +123,12 @@ func remove(ctx context.Context, c *call.Call, brokers []*broker, id int) error 
 	}
 	noteChaos(c, brokers)
 	removed := sum(brokers, id)
-	return cmp.Or(c.Print(removed, func() error {
+	printErr := c.Print(removed, func() error {
 		c.Printf("Removed %s.\n", terminal.Count(len(removed), "rule"))
 		return nil
-	}), gap(c, brokers))
+	})
+	if printErr != nil {
+		return printErr
+	}
+	return gap(c, brokers)
 }

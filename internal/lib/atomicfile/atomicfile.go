@@ -3,7 +3,6 @@
 package atomicfile
 
 import (
-	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -51,7 +50,7 @@ func ReplaceWith[F File](fsys FS[F], name, tmp string, f F, fill func() error) e
 	if err == nil {
 		err = f.Sync()
 	}
-	if err = cmp.Or(err, f.Close()); err != nil {
+	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}
 	return fsys.Rename(tmp, name)

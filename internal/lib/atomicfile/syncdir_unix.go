@@ -3,7 +3,7 @@
 package atomicfile
 
 import (
-	"cmp"
+	"errors"
 	"os"
 )
 
@@ -13,5 +13,5 @@ func SyncDir(name string) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(dir.Sync(), dir.Close())
+	return errors.Join(dir.Sync(), dir.Close())
 }

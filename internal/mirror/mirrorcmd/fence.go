@@ -52,7 +52,10 @@ func (m *client) promoteFenced(ctx context.Context, file string, topics []string
 	var set fence.Result
 	err := m.atSource(ctx, file, nil, func(source *admin.Client) error {
 		s, err := m.catchUp(ctx, topics)
-		if err = cmp.Or(err, m.halted(s)); err != nil {
+		if err != nil {
+			return err
+		}
+		if err := m.halted(s); err != nil {
 			return err
 		}
 		if len(topics) > 0 {

@@ -1,7 +1,6 @@
 package mirrorcmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -62,7 +61,10 @@ func statusCommand(c *call.Call) *cobra.Command {
 		if err == nil && (wait || s.State == mirror.Stopped) {
 			err = m.halted(s)
 		}
-		return cmp.Or(err, m.judge(s))
+		if err != nil {
+			return err
+		}
+		return m.judge(s)
 	})
 }
 

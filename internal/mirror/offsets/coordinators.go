@@ -90,7 +90,8 @@ func (c *Coordinators) read(ctx context.Context, v *view) error {
 	}
 	found, err := c.askAll(ctx, requests)
 	found = slices.DeleteFunc(found, func(e entry) bool { return !chosen(v.Spec, string(e.Group)) })
-	err = cmp.Or(err, c.addShareStarts(ctx, found))
+	sharesErr := c.addShareStarts(ctx, found)
+	err = cmp.Or(err, sharesErr)
 	for _, e := range found {
 		k := e.key()
 		v.here[k] = e.position()
@@ -200,7 +201,9 @@ func (c *Coordinators) topicID(name string) (id group.TopicID) {
 func (c *Coordinators) answer(ctx context.Context, r request) (answer []entry, err error) {
 	if all := slices.Concat(r.Change, r.Write); len(all) > 0 {
 		// Deletions come first, because the name of a deleted group can belong to another kind now.
-		return all, cmp.Or(c.store(ctx, all, r.Final, true), c.store(ctx, all, r.Final, false))
+		deleteErr := c.store(ctx, all, r.Final, true)
+		writeErr := c.store(ctx, all, r.Final, false) // one failed group must not block the others
+		return all, cmp.Or(deleteErr, writeErr)
 	}
 	topics := make(map[string]group.TopicID, len(r.Topics))
 	for _, name := range r.Topics {

@@ -125,7 +125,8 @@ func (c *Coordinators) copy(ctx context.Context, j *manager.Job, e *mirror.Extra
 	failed := unread
 	var gone []key
 	if j.Source != nil {
-		failed = cmp.Or(failed, v.readSource(ctx, final))
+		sourceErr := v.readSource(ctx, final)
+		failed = cmp.Or(failed, sourceErr)
 		var err error
 		gone, err = v.deleted(ctx)
 		failed = cmp.Or(failed, err)

@@ -41,7 +41,9 @@ func (v *view) readSource(ctx context.Context, final bool) error {
 		}
 		topics = listOf(places)
 	}
-	if err := cmp.Or(failed, v.fetch(ctx, consumers, final, func(string) topicList { return topics }), v.fetchShares(ctx, shares)); err != nil {
+	consumersErr := v.fetch(ctx, consumers, final, func(string) topicList { return topics })
+	sharesErr := v.fetchShares(ctx, shares)
+	if err := cmp.Or(failed, consumersErr, sharesErr); err != nil {
 		return fmt.Errorf("cannot read the offsets of the source's groups: %w", err)
 	}
 	return nil
@@ -87,7 +89,8 @@ func (v *view) askGroups(ctx context.Context, names []string, share bool, reques
 				}
 				if open[r.group] {
 					delete(open, r.group)
-					failed = cmp.Or(failed, v.note(id{r.group, share}, shard.Meta.NodeID, r))
+					groupErr := v.note(id{r.group, share}, shard.Meta.NodeID, r)
+					failed = cmp.Or(failed, groupErr)
 				}
 			}
 		}

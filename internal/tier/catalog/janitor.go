@@ -127,7 +127,8 @@ func (j Janitor) Sweep(ctx context.Context) (unknown []string, err error) {
 	var failed error
 	for _, name := range tombstones {
 		if tiered(name) { // older metadata has brought it back, and a recovery must not lose its new records
-			failed = cmp.Or(failed, j.Bucket.Delete(ctx, j.tombstoneKey(name)))
+			deleteErr := j.Bucket.Delete(ctx, j.tombstoneKey(name))
+			failed = cmp.Or(failed, deleteErr)
 		}
 	}
 	for _, name := range folders {

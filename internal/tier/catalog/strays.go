@@ -49,7 +49,8 @@ func (j Janitor) findStrays(ctx context.Context, image *metadata.Image, name str
 			return found, unlisted
 		}
 		if s.Bytes == 0 {
-			err = cmp.Or(err, j.DeleteStray(ctx, s))
+			deleteErr := j.DeleteStray(ctx, s)
+			err = cmp.Or(err, deleteErr)
 			continue
 		}
 		if exists {

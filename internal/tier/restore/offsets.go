@@ -3,7 +3,6 @@ package restore
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -48,7 +47,10 @@ func (r *Restore) BringOffsets(ctx context.Context, waits bool, merged func(cont
 		}
 		log, err := r.logOf(logs, t, s.Partition)
 		if err == nil {
-			err = cmp.Or(l.merge(ctx, log, s.Body, t.Partitions[s.Partition].LeaderEpoch-1), merged(ctx, log))
+			err = l.merge(ctx, log, s.Body, t.Partitions[s.Partition].LeaderEpoch-1)
+			if err == nil {
+				err = merged(ctx, log)
+			}
 		}
 		if err != nil {
 			return fmt.Errorf("%s-%d: %w", t.Name, s.Partition, err)
@@ -99,7 +101,10 @@ func (l lowering) merge(ctx context.Context, log *logstore.Log, saved []byte, ep
 	if len(records) == 0 {
 		return nil
 	}
-	err := errors.Join(log.AppendAsFollower(snapshots.Batches(records, end, epoch)), log.Flush())
+	if err := log.AppendAsFollower(snapshots.Batches(records, end, epoch)); err != nil {
+		return err
+	}
+	err := log.Flush()
 	log.SetHighWatermark(log.Offsets().LogEnd)
 	return err
 }

@@ -44,7 +44,8 @@ func (m *Manager) flush(ctx context.Context) error {
 		}
 		shared.Go(func() error { return m.flushShared(ctx, state, schemas) })
 	}
-	return errors.Join(m.flushGroups(ctx), shared.Wait())
+	err := m.flushGroups(ctx)
+	return errors.Join(err, shared.Wait())
 }
 
 // flushGroups begins again if the metadata has changed meanwhile, because a new leader epoch ends a snapshot.

@@ -1,0 +1,58 @@
+package replica
+
+import (
+	"errors"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/controller/metadata"
+	"blumfeld/logstore/vfs"
+)
+
+// An idle replica has missed a deletion, and is elected while it cannot open its files.
+func TestFailedElectionServesNoDeletedRecords(t *testing.T) {
+	elected := state(self, 2, self)
+	elected.Deleted = &metadata.Deletion{Below: 2, LeaderEpoch: 1}
+	for name, retry := range map[string]func(*Set){
+		"housekeeper": (*Set).Reopen,
+		"next image":  func(s *Set) { s.Apply(image(t, 3, metadata.Broker{ID: self}, elected)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			var exhausted atomic.Bool
+			s := newSet(t, vfs.Inject(vfs.NewMem(time.Now), func(op vfs.Op) error {
+				if exhausted.Load() && (op.Kind == vfs.OpOpen || op.Kind == vfs.OpCreate) {
+					return syscall.EMFILE
+				}
+				return nil
+			}))
+			s.Apply(image(t, 1, metadata.Broker{ID: self}, state(self, 0, self)))
+			for range 3 {
+				appendToFirst(t, s)
+			}
+			for range 2 { // the first call only marks the log as idle
+				s.Dirs()[0].SleepIdle()
+			}
+			p, err := s.Get("t", 0)
+			succeed(t, err)
+
+			exhausted.Store(true)
+			s.Apply(image(t, 2, metadata.Broker{ID: self}, elected))
+			s.Reopen()
+			if err := p.CheckLeader(-1); !errors.Is(err, kerr.NotLeaderForPartition) {
+				t.Fatalf("got %v with the log %+v, want NOT_LEADER_OR_FOLLOWER", err, p.Log().Offsets())
+			}
+
+			exhausted.Store(false)
+			retry(s)
+			succeed(t, p.CheckLeader(2))
+			if at := p.Log().Offsets(); at.LogStart != 2 || at.HighWatermark != 3 {
+				t.Errorf("the log has %+v, want the offsets 2 to 3", at)
+			}
+			mustAppend(t, p)
+		})
+	}
+}
