@@ -216,7 +216,7 @@ func (h *history) failOnce() {
 // acknowledged batches. After a crash of the machine, it must have all flushed batches. It must not have batches that
 // were never written. The first start may fail too.
 func (h *history) restartAfterFault(start, acknowledged int64) {
-	next, mustSurvive := h.mem.Clone(), min(acknowledged, h.lastEndBelow(acknowledged))
+	next, mustSurvive := h.mem.CloneUnsynced(), min(acknowledged, h.lastEndBelow(acknowledged))
 	if h.rng.IntN(2) == 0 {
 		h.ran.crashes++
 		next, mustSurvive = h.mem.CrashClone(h.rng), min(h.durable, h.lastEndBelow(h.durable))
@@ -263,7 +263,7 @@ func (h *history) openWithFault(mem *vfs.Mem) *vfs.Mem {
 	}
 	h.disarm()
 	h.note("start with a failing disk returned %v", err)
-	left := mem.Clone()
+	left := mem.CloneUnsynced()
 	if d != nil {
 		d.Close()
 	}

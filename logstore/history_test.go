@@ -490,7 +490,7 @@ func (h *history) reopen(how string) {
 		h.ran.stops++
 	case "kill":
 		h.ran.kills++
-		next = h.mem.Clone()
+		next = h.mem.CloneUnsynced()
 	case "crash":
 		h.ran.crashes++
 		next = h.mem.CrashClone(h.rng)

@@ -18,16 +18,23 @@ import (
 // Batches and index entries below the recovery point were on disk before the point moved there. Recovery trusts them.
 // So the work depends on the bytes appended since the last flush, not on the size of a segment. If a log was not
 // changed since its last clean shutdown, recovery reads only its end and writes nothing.
+//
+// After a kill, what recovery reads can be in the page cache only. So the next flush syncs all of it: the topic id, the
+// directory entries, and also the intact segments, whose truncation can be unsynced.
 func (l *Log) recover() error {
+	if err := l.markChanged(); err != nil {
+		return err
+	}
+	l.metaDirty = l.topicID != [16]byte{}
+	l.namesDirty.Store(true)
+	l.dir.namesChanged()
+
 	segments := *l.segments.Load()
 	point := l.recoveryPoint.Load()
 	// Remove the snapshots above the recovery point. A truncation removes records and then their snapshot. A crash can
 	// undo both removals, or only one. So perhaps such a snapshot does not match the records. Keep the snapshot at the
 	// start of the log: nothing else has the producer state before this start.
 	for n := len(l.snapshots); n > 0 && l.snapshots[n-1] > max(point, segments[0].base); n-- {
-		if err := l.markChanged(); err != nil {
-			return err
-		}
 		if err := l.removeSnapshot(l.snapshots[n-1]); err != nil {
 			return err
 		}
@@ -44,10 +51,8 @@ func (l *Log) recover() error {
 		if ok, err := l.isIntact(s, end); err != nil {
 			return err
 		} else if ok && end <= point {
+			s.markUnsynced()
 			continue
-		}
-		if err := l.markChanged(); err != nil {
-			return err
 		}
 		// In a segment that is completely below the recovery point, only the end is checked. The recovery point stays.
 		// If it moved back to the base of this segment, the next recovery would also check the segment before this one,
@@ -84,6 +89,16 @@ func (l *Log) recover() error {
 		break
 	}
 	return nil
+}
+
+// markUnsynced makes the next flush sync all files of the segment.
+func (s *segment) markUnsynced() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unsynced = true
+	for x := range s.indexes() {
+		x.SetUnsynced(x.Exists())
+	}
 }
 
 // recoverSegment checks the batches of a segment. It trusts the last index entry below the recovery point, and begins

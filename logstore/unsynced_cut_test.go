@@ -35,7 +35,7 @@ func TestTruncatedTxnStaysGone(t *testing.T) {
 			must(l.Flush())
 			must(l.TruncateTo(1))
 			if tc.kill {
-				mem = mem.Clone()
+				mem = mem.CloneUnsynced()
 				d.Close()
 				d = openTestDirManual(t, mem, &clock{startMs})
 				l = openTestLog(t, d, smallConfig())

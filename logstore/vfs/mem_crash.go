@@ -30,6 +30,38 @@ func (m *Mem) Clone() *Mem {
 	return c
 }
 
+// CloneUnsynced is like Clone, but unsynced changes stay unsynced. So a power failure after the kill can lose them.
+func (m *Mem) CloneUnsynced() *Mem {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	c := &Mem{now: m.now, capacity: m.capacity, ignoreCase: m.ignoreCase, changes: m.changes}
+	c.root = m.root.cloneUnsynced(map[*memNode]*memNode{})
+	c.used = c.root.total()
+	return c
+}
+
+func (n *memNode) cloneUnsynced(done map[*memNode]*memNode) *memNode {
+	if n == nil || done[n] != nil {
+		return done[n]
+	}
+	c := &memNode{
+		dir: n.dir, link: n.link, modTime: n.modTime, changed: n.changed, syncedChanged: n.syncedChanged,
+		data: slices.Clone(n.data), synced: slices.Clone(n.synced), pending: slices.Clone(n.pending),
+		names: maps.Clone(n.names), syncedNames: maps.Clone(n.syncedNames), pendingNames: slices.Clone(n.pendingNames),
+	}
+	done[n] = c
+	for name, child := range n.names {
+		c.names[name] = child.cloneUnsynced(done)
+	}
+	for name, child := range n.syncedNames {
+		c.syncedNames[name] = child.cloneUnsynced(done)
+	}
+	for i, change := range n.pendingNames {
+		c.pendingNames[i].node = change.node.cloneUnsynced(done)
+	}
+	return c
+}
+
 func (n *memNode) total() int64 {
 	sum := int64(len(n.data))
 	for _, c := range n.names {
