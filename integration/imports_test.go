@@ -182,13 +182,14 @@ var allowed = map[string][]string{
 	"internal/lib/atomicfile":    {},
 	"internal/kafka/listoffsets": {},
 
-	"internal/kerberos":              {"internal/lib/javaregexp", "internal/lib/textfile", "security/jaas", "security/sasl"},
+	"internal/kerberos":              {"internal/principal", "internal/lib/javaregexp", "internal/lib/textfile", "security/jaas", "security/sasl"},
 	"internal/kerberos/kerberostest": {},
 	"internal/lib/javaregexp":        {},
+	"internal/principal":             {"internal/lib/javaregexp"},
 
 	// security has the rules and formats that brokers and commands share. Its packages know neither.
 	"security/acl":       {},
-	"security/certs":     {"internal/lib/javaregexp", "internal/lib/textfile"},
+	"security/certs":     {"internal/principal", "internal/lib/javaregexp", "internal/lib/textfile"},
 	"security/jaas":      {"internal/lib/textfile"},
 	"security/sasl":      {},
 	"broker/door":        {"internal/kerberos", "broker/api", "broker/config", "controller/metadata", "protocol", "security/acl", "security/certs", "security/oauth", "security/sasl", "security/token"},

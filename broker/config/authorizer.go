@@ -20,7 +20,8 @@ func (v Values) Policy() *acl.Policy {
 // SuperUserList returns the principals in super.users.
 func (v Values) SuperUserList() (users []string) {
 	for user := range strings.SplitSeq(SuperUsers.Of(v), ";") {
-		if user = strings.TrimSpace(user); user != "" {
+		user = strings.TrimFunc(user, javaSpace) // a name that ends with a no-break space is another user
+		if user != "" {
 			users = append(users, user)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"blumfeld/internal/lib/javaregexp"
+	"blumfeld/internal/principal"
 )
 
 const rulesKey = "sasl.kerberos.principal.to.local.rules"
@@ -21,40 +22,53 @@ type Rules struct {
 
 // rule is DEFAULT, or RULE:[parts:format](match)s/from/to/g/flag.
 type rule struct {
-	text        string
-	parts       int
-	format      string
-	match, from *javaregexp.Pattern // each can be nil
-	to          string
-	all         bool
-	flag        string
+	text    string
+	parts   int
+	format  string
+	mapping principal.Rule
 }
 
 // ParseRules parses the value of sasl.kerberos.principal.to.local.rules.
 func ParseRules(list []string, defaultRealm string) (Rules, error) {
-	syntax := regexp.MustCompile(`\ARULE:\[(\d+):([^\]]*)\](\(([^)]*)\))?(s/([^/]*)/([^/]*)/(g?))?/?([LU]?)\z`)
 	rules := Rules{defaultRealm: defaultRealm}
 	for _, text := range list {
-		r := rule{text: text}
-		if m := syntax.FindStringSubmatch(text); m != nil {
-			r.format, r.to, r.all, r.flag = m[2], m[7], m[8] != "", m[9]
-			var errs [3]error
-			r.parts, errs[0] = strconv.Atoi(m[1])
-			if m[3] != "" {
-				r.match, errs[1] = javaregexp.Compile(m[4])
-			}
-			if m[5] != "" {
-				r.from, errs[2] = javaregexp.Compile(m[6])
-			}
-			if err := errors.Join(errs[:]...); err != nil {
-				return Rules{}, fmt.Errorf("%s: %q: %w", rulesKey, text, err)
-			}
-		} else if text != "DEFAULT" {
-			return Rules{}, fmt.Errorf("%s: %q is neither DEFAULT nor RULE:[n:format](regexp)s/pattern/replacement/", rulesKey, text)
+		r, err := parseRule(text)
+		if err != nil {
+			return Rules{}, fmt.Errorf("%s: %q: %w", rulesKey, text, err)
 		}
 		rules.list = append(rules.list, r)
 	}
 	return rules, nil
+}
+
+func parseRule(text string) (rule, error) {
+	if text == "DEFAULT" {
+		return rule{text: text}, nil
+	}
+	syntax := regexp.MustCompile(`\ARULE:\[(\d+):([^\]]*)\](\(([^)]*)\))?(s/([^/]*)/([^/]*)/(g?))?/?([LU]?)\z`)
+	m := syntax.FindStringSubmatch(text)
+	if m == nil {
+		return rule{}, errors.New("neither DEFAULT nor RULE:[n:format](regexp)s/pattern/replacement/")
+	}
+	parts, err := strconv.Atoi(m[1])
+	if err != nil {
+		return rule{}, err
+	}
+	mapping := principal.Rule{All: m[8] != "", Case: principal.Case(m[9])}
+	if m[3] != "" {
+		mapping.Match, err = javaregexp.Compile(m[4])
+		if err != nil {
+			return rule{}, err
+		}
+	}
+	if m[5] != "" {
+		mapping.From, err = javaregexp.Compile(m[6])
+		if err != nil {
+			return rule{}, err
+		}
+		mapping.To = mapping.From.Replacement(m[7], false)
+	}
+	return rule{text: text, parts: parts, format: m[2], mapping: mapping}, nil
 }
 
 // Principal returns Kafka's principal for a name, such as User:alice. The first rule that matches decides.
@@ -70,16 +84,11 @@ func (rules Rules) Principal(n Name) (string, error) {
 		}
 		switch {
 		case err != nil:
-			return "", fmt.Errorf("%s: %q: %w", rulesKey, r.text, err)
+			return "", fmt.Errorf("%s: %q cannot map %.200q: %w", rulesKey, r.text, n, err)
 		case !matches:
 			continue
 		case hasSeparator(user):
 			return "", fmt.Errorf("%s: %q leaves a / or @ in %.200q", rulesKey, r.text, user)
-		case r.flag == "L":
-			// Java keeps the dot of the Turkish capital I. Go would make it a plain i, and so the name of another user.
-			user = strings.ToLower(strings.ReplaceAll(user, "\u0130", "i\u0307"))
-		case r.flag == "U":
-			user = strings.ToUpper(user)
 		}
 		return "User:" + user, nil
 	}
@@ -103,12 +112,5 @@ func (r rule) apply(values []string) (user string, matches bool, _ error) {
 		}
 		user += values[i] + rest
 	}
-	if r.match != nil && !r.match.Matches(user) {
-		return "", false, nil
-	}
-	if r.from == nil || !r.from.Finds(user) {
-		return user, true, nil
-	}
-	to, err := r.from.Replacement(r.to, false)
-	return r.from.Replace(user, to, r.all), true, err
+	return r.mapping.Apply(user)
 }

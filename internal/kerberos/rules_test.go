@@ -15,6 +15,7 @@ func TestRules(t *testing.T) {
 		{"RULE:[1:x$1] DEFAULT", "ann/host@HOME", "ann"},
 		{"RULE:[2:$2-$1.$0]/L", "App/One@AWAY", "one-app.away"},
 		{"RULE:[1:$1]/L", "adm\u0130n@AWAY", "admi\u0307n"},
+		{"RULE:[1:$1]/U", "strauß@AWAY", "STRAUSS"},
 		{"RULE:[1:$1]U", "ann@AWAY", "ANN"},
 		{"RULE:[1:$1](an) RULE:[1:second]", "ann@AWAY", "second"},
 		{"RULE:[1:$1]() RULE:[1:second]", "ann@AWAY", "second"},

@@ -6,17 +6,14 @@ import (
 	"strings"
 
 	"blumfeld/internal/lib/javaregexp"
+	"blumfeld/internal/principal"
 )
 
 // Rules are the value of ssl.principal.mapping.rules. The first rule that matches a distinguished name turns it into the name of a user.
 type Rules []rule
 
 // rule is RULE:pattern/replacement/flag. The zero rule is DEFAULT.
-type rule struct {
-	pattern     *javaregexp.Pattern
-	replacement javaregexp.Replacement
-	flag        string
-}
+type rule struct{ mapping principal.Rule }
 
 // ParseRules parses a list of rules.
 func ParseRules(text string) (Rules, error) {
@@ -41,31 +38,25 @@ func ParseRules(text string) (Rules, error) {
 	}
 }
 
-func newRule(pattern, replacement, flag string) (r rule, err error) {
-	r.flag = flag
-	if r.pattern, err = javaregexp.Compile(pattern); err == nil {
-		r.replacement, err = r.pattern.Replacement(replacement, true) // Kafka keeps a reference to a missing group as text
+func newRule(pattern, replacement, flag string) (rule, error) {
+	p, err := javaregexp.Compile(pattern)
+	if err != nil {
+		return rule{}, err
 	}
-	return r, err
+	to := p.Replacement(replacement, true) // Kafka keeps a reference to a missing group as text
+	return rule{principal.Rule{Match: p, From: p, To: to, All: true, Case: principal.Case(flag)}}, to.Err()
 }
 
 // Apply returns the name of the user with this distinguished name.
 func (rules Rules) Apply(subject string) (string, error) {
-	for _, r := range rules {
-		if r.pattern == nil {
-			return subject, nil
+	for i, r := range rules {
+		user, matches, err := r.mapping.Apply(subject)
+		if err != nil {
+			return "", fmt.Errorf("rule %d of ssl.principal.mapping.rules cannot map %q: %w", i+1, subject, err)
 		}
-		if !r.pattern.Matches(subject) {
-			continue
+		if matches {
+			return user, nil
 		}
-		name := r.pattern.Replace(subject, r.replacement, true)
-		switch r.flag {
-		case "L":
-			name = strings.ToLower(name)
-		case "U":
-			name = strings.ToUpper(name)
-		}
-		return name, nil
 	}
 	return "", fmt.Errorf("no rule of ssl.principal.mapping.rules matches %q", subject)
 }

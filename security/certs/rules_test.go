@@ -26,6 +26,11 @@ var ruleCases = []struct{ rules, subject, want string }{
 	// Java replaces each match, also the empty one at the end.
 	{"RULE:(.*)/$1@x/", "CN=a", "CN=a@x@x"},
 	{"RULE:CN=(.*?)/<$1>/", "CN=a", "<>a"},
+	// None of these certificates may become admin or kafka.
+	{"RULE:^CN=(.*)$/$1/L", "CN=adm\u0130n", "admi\u0307n"},
+	{"RULE:(?i)^CN=kafka$/kafka/,DEFAULT", "CN=\u212aafka", "CN=\u212aafka"},
+	{"RULE:^CN=([a-z]+).*$/$1/,DEFAULT", "CN=admin\u2028x", "CN=admin\u2028x"},
+	{`RULE:^CN=a$\s/guest/,RULE:(?s).+/admin/`, "CN=a\n", "error: rule 1 of"},
 	{"RULE:CN=a/b/", "CN=a,O=b", "error: no rule"},
 	{"", "CN=a", "error: no rule"},
 	{"default", "", "error: neither DEFAULT nor RULE"},
@@ -62,14 +67,14 @@ func FuzzRules(f *testing.F) {
 			return
 		}
 		if rules, err := ParseRules(text + ",DEFAULT"); err == nil {
-			if _, err := rules.Apply(subject); err != nil {
+			if _, err := rules.Apply(subject); err != nil && strings.HasPrefix(err.Error(), "no rule") {
 				t.Errorf("DEFAULT does not match: %v", err)
 			}
 		}
 		if !utf8.ValidString(subject) {
 			return
 		}
-		literal := must(ParseRules("RULE:^(" + strings.ReplaceAll(regexp.QuoteMeta(subject), "/", `\/`) + ")$/<$1>/"))
+		literal := must(ParseRules("RULE:^(" + strings.ReplaceAll(regexp.QuoteMeta(subject), "/", `\/`) + `)\z/<$1>/`))
 		if got, err := literal.Apply(subject); err != nil || got != "<"+subject+">" {
 			t.Errorf("%q becomes %q: %v", subject, got, err)
 		}
