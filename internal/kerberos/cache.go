@@ -30,21 +30,34 @@ func readCache(location string) (Ticket, error) {
 	}
 	t, ok := parseCache(data)
 	if !ok {
-		return Ticket{}, fmt.Errorf("%s is no ticket cache, or has no ticket-granting ticket: run kinit", path)
+		return Ticket{}, fmt.Errorf("%s is no ticket cache of version 3 or 4 with a ticket-granting ticket: run kinit", path)
 	}
 	return t, nil
 }
 
-// parseCache reads version 4 of MIT's format. gokrb5's parser allocates whatever a damaged file says.
+// The first two bytes of a ticket cache.
+const (
+	cacheVersion3 = 0x0503 // Java's kinit writes it
+	cacheVersion4 = 0x0504
+)
+
+// parseCache reads MIT's format. gokrb5's parser allocates whatever a damaged file says.
 func parseCache(data []byte) (newest Ticket, ok bool) {
 	r := cacheReader{rest: data}
-	if r.number(2) != 0x0504 {
+	version := r.number(2)
+	if version != cacheVersion3 && version != cacheVersion4 {
 		return Ticket{}, false
 	}
-	r.take(r.number(2)) // the header
+	if version == cacheVersion4 {
+		r.take(r.number(2)) // the header
+	}
 	owner := r.name()
 	for len(r.rest) > 0 {
-		t := Ticket{Client: r.name(), Service: r.name(), Key: Key{Type: int32(r.number(2)), Value: r.counted()}}
+		t := Ticket{Client: r.name(), Service: r.name(), Key: Key{Type: int32(r.number(2))}}
+		if version == cacheVersion3 {
+			r.take(2) // the key type again
+		}
+		t.Key.Value = r.counted()
 		r.take(8) // the times of the login and of the start
 		t.Ends = time.Unix(int64(r.number(4)), 0)
 		r.take(9)     // the end of renewals, and flags

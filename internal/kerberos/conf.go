@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -66,26 +67,28 @@ func (c Conf) read(path string, files *int) error {
 	var last string // the key of the line before, whose brace can stand alone
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
+		if strings.HasPrefix(line, "{") { // Java allows a setting after it
+			at, line = append(at, last), strings.TrimSpace(line[1:])
+		}
 		key, value, isPair := strings.Cut(line, "=")
 		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
 		switch word, target, _ := strings.Cut(strings.Replace(line, "\t", " ", 1), " "); {
 		case line == "" || line[0] == '#' || line[0] == ';':
+			continue // also between a key and its brace
 		case word == "include":
 			err = c.read(strings.TrimSpace(target), files)
 		case word == "includedir":
 			err = c.readFolder(strings.TrimSpace(target), files)
 		case line[0] == '[':
 			section, _, _ := strings.Cut(line[1:], "]")
-			at = []string{section}
+			at = []string{strings.ToLower(strings.TrimSpace(section))}
 		case line[0] == '}' && len(at) > 1:
 			at = at[:len(at)-1]
-		case line[0] == '{':
-			at = append(at, last)
 		case strings.HasPrefix(value, "{") && !strings.Contains(value, "}"):
 			at = append(at, key)
 		case isPair && value != "" && len(at) <= 2:
 			full := strings.Join(at, " ") + " " + key
-			c[full] = append(c[full], strings.Trim(value, `"`))
+			c[full] = append(c[full], strings.Trim(value, `"'`))
 		}
 		if last = key; err != nil {
 			return err
@@ -126,6 +129,23 @@ func (c Conf) flag(key string, unset bool) bool {
 		return false
 	}
 	return unset
+}
+
+// kdcs returns the addresses of a realm's KDCs. As in Java, spaces or commas separate several in one value.
+func (c Conf) kdcs(realm string) (addresses []string) {
+	for _, value := range c["realms "+realm+" kdc"] {
+		if comment := strings.IndexAny(value, "#;"); comment >= 0 {
+			value = value[:comment]
+		}
+		for address := range strings.FieldsSeq(strings.ReplaceAll(value, ",", " ")) {
+			address = strings.TrimPrefix(address, "tcp/")
+			if _, _, err := net.SplitHostPort(address); err != nil {
+				address = net.JoinHostPort(strings.Trim(address, "[]"), "88")
+			}
+			addresses = append(addresses, address)
+		}
+	}
+	return addresses
 }
 
 // skew returns how much two clocks may differ.

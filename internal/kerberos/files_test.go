@@ -71,8 +71,11 @@ func TestConf(t *testing.T) {
 }
 
 // cacheOf returns the file that kinit writes.
-func cacheOf(tickets ...Ticket) string {
-	b := cryptobyte.NewBuilder([]byte{5, 4, 0, 2, 0, 0})
+func cacheOf(version byte, tickets ...Ticket) string {
+	b := cryptobyte.NewBuilder([]byte{5, version})
+	if version == 4 {
+		b.AddBytes([]byte{0, 2, 0, 0})
+	}
 	counted := func(text string) { b.AddUint32(uint32(len(text))); b.AddBytes([]byte(text)) }
 	name := func(n Name) {
 		b.AddUint64(1<<32 | uint64(len(n.Parts)))
@@ -85,6 +88,9 @@ func cacheOf(tickets ...Ticket) string {
 		name(t.Client)
 		name(t.Service)
 		b.AddUint16(uint16(t.Key.Type))
+		if version == 3 {
+			b.AddUint16(uint16(t.Key.Type))
+		}
 		counted(string(t.Key.Value))
 		b.AddUint64(0)
 		b.AddUint32(uint32(t.Ends.Unix()))
@@ -102,7 +108,7 @@ func TestTicketCache(t *testing.T) {
 			id, _ := s.module("bob", keytab).Identity()
 			granting, err := s.alice.logIn(s.Context(), id)
 			s.check(err)
-			return s.Write("cache", cacheOf(granting, s.ticket()))
+			return s.Write("cache", cacheOf(4, granting, s.ticket()))
 		}
 		s.java[jaas.TicketCacheProperty] = "FILE:" + kinit()
 		client := func(options ...string) *Client {
@@ -119,6 +125,7 @@ func TestTicketCache(t *testing.T) {
 		if principal, _, err := s.logIn(bob, "one.test", 0); principal != "User:bob" {
 			s.Error(principal, err)
 		}
+		s.check(s.try(client("principal=BOB")))
 		want(s, s.try(client("principal=alice")), `is that of "bob@EXAMPLE.TEST"`)
 		want(s, s.try(client("ticketCache=KEYRING:persistent:0")), "is no file")
 		want(s, s.try(client("ticketCache="+keytab)), "is no ticket cache")
@@ -132,7 +139,7 @@ func TestTicketCache(t *testing.T) {
 }
 
 func FuzzCache(f *testing.F) {
-	f.Add([]byte(cacheOf(Ticket{Client: Name{[]string{"a"}, "R"}, Service: grantor("R", "R"), Ends: time.Unix(1, 0)})))
+	f.Add([]byte(cacheOf(4, Ticket{Client: Name{[]string{"a"}, "R"}, Service: grantor("R", "R"), Ends: time.Unix(1, 0)})))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if ticket, ok := parseCache(data); ok && ticket.Service.Parts[1] != ticket.Client.Realm {
 			t.Error(ticket)

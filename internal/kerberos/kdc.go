@@ -35,16 +35,7 @@ func (c *Client) dns() resolver { return cmp.Or[resolver](c.resolver, net.Defaul
 // kdcs returns the addresses of a realm's KDCs, from krb5.conf or else from DNS. Those that have failed come last, so that logins
 // with little time try one after the other.
 func (c *Client) kdcs(ctx context.Context, conf Conf, realm string) (addresses []string, _ error) {
-	for _, value := range conf["realms "+realm+" kdc"] {
-		value, _, _ = strings.Cut(value, "#")
-		for address := range strings.FieldsSeq(value) {
-			address = strings.TrimPrefix(address, "tcp/")
-			if _, _, err := net.SplitHostPort(address); err != nil {
-				address = net.JoinHostPort(strings.Trim(address, "[]"), "88")
-			}
-			addresses = append(addresses, address)
-		}
-	}
+	addresses = conf.kdcs(realm)
 	if addresses == nil && conf.flag("dns_lookup_kdc", true) {
 		_, records, err := c.dns().LookupSRV(ctx, "kerberos", "tcp", realm+".")
 		if dns, ok := errors.AsType[*net.DNSError](err); ok && !dns.IsNotFound && len(records) == 0 {

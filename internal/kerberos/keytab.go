@@ -6,14 +6,12 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/oiweiwei/gokrb5.fork/v9/iana/etypeID"
 	"github.com/oiweiwei/gokrb5.fork/v9/keytab"
 	"github.com/oiweiwei/gokrb5.fork/v9/types"
 
-	"blumfeld/internal/lib/system"
 	"blumfeld/internal/lib/textfile"
 )
 
@@ -53,8 +51,8 @@ type keytabContent struct {
 	keys  []Key
 }
 
-// keys reads the file, so that a new key counts at once. The newest key is first. With an error come the keys of the last success, because
-// somebody may just be writing the file.
+// keys reads the file, so that a new key counts at once. The preferred key is first. With an error come the keys of the
+// last success, because somebody may just be writing the file.
 func (f *keytabFile) keys() ([]Key, error) {
 	last := cmp.Or(f.last.Load(), new(keytabContent))
 	data, err := readFile(f.path)
@@ -68,21 +66,32 @@ func (f *keytabFile) keys() ([]Key, error) {
 	if !parse(table.Unmarshal, data) {
 		return last.keys, fmt.Errorf("%s is no keytab, or is damaged", f.path)
 	}
-	var keys []Key
-	var others []string
-	for _, e := range table.Entries {
-		if name := (Name{e.Principal.Components, e.Principal.Realm}); name.equal(f.owner) {
-			keys = append(keys, Key{e.Key.KeyType, e.Key.KeyValue, e.KVNO})
-		} else if len(others) < 5 && !slices.Contains(others, name.String()) {
-			others = append(others, name.String())
-		}
-	}
+	keys, others := keysOf(f.owner, table.Entries)
 	if keys == nil {
 		return last.keys, fmt.Errorf("the keytab %s has no key of %s, but of %.200q", f.path, f.owner, others)
 	}
-	slices.SortStableFunc(keys, func(a, b Key) int { return cmp.Compare(b.Version, a.Version) })
 	f.last.Store(&keytabContent{data, keys})
 	return keys, nil
+}
+
+// keysOf returns the keys of a principal, and a few of the other names. As in Java, case is ignored, the highest
+// version is first, and then the latest entry, because versions restart when a principal is created again. The exact
+// name precedes other spellings, which are distinct principals for MIT's KDC.
+func keysOf(owner Name, entries []keytab.Entry) (keys []Key, others []string) {
+	slices.SortStableFunc(entries, func(a, b keytab.Entry) int { return cmp.Compare(a.KVNO, b.KVNO) })
+	var otherCase []Key
+	for _, e := range slices.Backward(entries) {
+		name, key := Name{e.Principal.Components, e.Principal.Realm}, Key{e.Key.KeyType, e.Key.KeyValue, e.KVNO}
+		switch {
+		case name.equal(owner):
+			keys = append(keys, key)
+		case name.equalFold(owner):
+			otherCase = append(otherCase, key)
+		case len(others) < 5 && !slices.Contains(others, name.String()):
+			others = append(others, name.String())
+		}
+	}
+	return append(keys, otherCase...), others
 }
 
 func readFile(path string) ([]byte, error) {
@@ -96,14 +105,4 @@ func readFile(path string) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return data, nil
-}
-
-// withoutScheme returns the path of FILE:/path.
-func withoutScheme(location string) string {
-	for _, scheme := range []string{"FILE:", "WRFILE:", "file:"} {
-		if rest, ok := strings.CutPrefix(location, scheme); ok {
-			location = system.PathOfURL(rest)
-		}
-	}
-	return location
 }

@@ -5,14 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"blumfeld/internal/lib/system"
 	"blumfeld/security/jaas"
 )
 
@@ -44,19 +40,14 @@ func ReadModule(options map[string]string, service string, java jaas.Java) (m Mo
 		}
 	}
 	if useKeytab {
-		path := cmp.Or(options["keyTab"], m.conf.word("libdefaults default_keytab_name"))
+		path := cmp.Or(options["keyTab"], defaultKeytab(m.conf, java))
 		if path == "" || principal == "" {
 			return m, errors.New("with useKeyTab=true, the JAAS module needs the options keyTab and principal")
 		}
 		m.keytab = &keytabFile{path: withoutScheme(path), owner: m.principal}
 	}
 	if useCache {
-		uid := strconv.Itoa(os.Getuid())
-		usual := strings.NewReplacer("%{uid}", uid, "%{euid}", uid, "%{TEMP}", "/tmp").Replace(m.conf.word("libdefaults default_ccache_name"))
-		if system.Windows { // the file of Java's kinit
-			usual = filepath.Join(java["user.home"], "krb5cc_"+java["user.name"])
-		}
-		m.cache = cmp.Or(options["ticketCache"], java[jaas.TicketCacheProperty], usual, "/tmp/krb5cc_"+uid)
+		m.cache = cmp.Or(options["ticketCache"], java[jaas.TicketCacheProperty], defaultCache(m.conf, java))
 	}
 	return m, nil
 }
@@ -102,7 +93,7 @@ func (m Module) Identity() (id Identity, err error) {
 		var t Ticket
 		switch t, err = readCache(m.cache); {
 		case err != nil:
-		case id.Name.Realm != "" && !t.Client.equal(id.Name):
+		case id.Name.Realm != "" && !t.Client.equalFold(id.Name):
 			err = fmt.Errorf("the ticket cache %s is that of %.200q, not of %s", m.cache, t.Client, id.Name)
 		case !time.Now().Before(t.Ends):
 			err = fmt.Errorf("the ticket in %s has expired at %s: run kinit", m.cache, t.Ends.UTC().Format(time.RFC3339))

@@ -42,6 +42,11 @@ func (n Name) equal(other Name) bool {
 	return n.Realm == other.Realm && slices.Equal(n.Parts, other.Parts)
 }
 
+// equalFold is how Java looks up its own principal in a keytab or a ticket cache. It must not identify a peer.
+func (n Name) equalFold(other Name) bool {
+	return strings.EqualFold(n.Realm, other.Realm) && slices.EqualFunc(n.Parts, other.Parts, strings.EqualFold)
+}
+
 // grantor returns the service that grants the tickets of a realm to those who have a ticket from the realm `from`.
 func grantor(realm, from string) Name { return Name{[]string{"krbtgt", realm}, from} }
 

@@ -140,9 +140,27 @@ func ticketOf(request messages.KDCReqFields, reply messages.KDCRepFields) (Ticke
 	}, err
 }
 
-// serviceTicket goes to the realm that krb5.conf gives the host, and follows the referrals of KDCs (RFC 6806).
-func (c *Client) serviceTicket(ctx context.Context, id Identity, t Ticket, host string) (_ Ticket, err error) {
-	target := id.Conf.realmOf(host)
+// serviceTicket asks the realm that krb5.conf gives the host. Without one, it asks the default realm, as Java does,
+// and then the client's realm, as MIT's library does.
+func (c *Client) serviceTicket(ctx context.Context, id Identity, granting Ticket, host string) (Ticket, error) {
+	if realm := id.Conf.realmOf(host); realm != "" {
+		return c.ticketFrom(ctx, id, granting, host, realm)
+	}
+	own, _ := granting.Service.grants()
+	realm := cmp.Or(id.Conf.defaultRealm(), own)
+	t, err := c.ticketFrom(ctx, id, granting, host, realm)
+	if err == nil || realm == own || ctx.Err() != nil {
+		return t, err
+	}
+	t, ownErr := c.ticketFrom(ctx, id, granting, host, own)
+	if ownErr != nil {
+		return Ticket{}, fmt.Errorf("%w; in the default realm: %w", ownErr, err)
+	}
+	return t, nil
+}
+
+// ticketFrom goes to the target realm, and follows the referrals of KDCs (RFC 6806).
+func (c *Client) ticketFrom(ctx context.Context, id Identity, t Ticket, host, target string) (_ Ticket, err error) {
 	for range maxRealms {
 		realm, _ := t.Service.grants()
 		if realm == target {
