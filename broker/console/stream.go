@@ -32,12 +32,13 @@ func (c *console) stream(w http.ResponseWriter, r *http.Request, run live) {
 	connection := http.NewResponseController(w)
 	connection.SetReadDeadline(time.Time{}) // the server limits the time of a request, but a live page can stay open for hours
 	send := func(template string, data any) error {
-		var part, event bytes.Buffer
-		if err := c.templates().ExecuteTemplate(&part, template, data); err != nil {
+		part, err := c.render(template, data)
+		if err != nil {
 			c.Logger.Error("the console cannot show a part of a page", "part", template, "err", err)
 			return err
 		}
-		for line := range strings.SplitSeq(lineEnds.Replace(part.String()), "\n") {
+		var event bytes.Buffer
+		for line := range strings.SplitSeq(lineEnds.Replace(string(part)), "\n") {
 			event.WriteString("data: " + line + "\n")
 		}
 		event.WriteString("\n")

@@ -58,17 +58,26 @@ func (o Options) parseTemplates() *template.Template {
 	}).ParseFS(pages, "pages/*.html"))
 }
 
+// render returns the HTML of a page or of a part of one.
+func (c *console) render(name string, data any) ([]byte, error) {
+	var out bytes.Buffer
+	if err := c.templates().ExecuteTemplate(&out, name, data); err != nil {
+		return nil, err
+	}
+	return escapeDirectionControls(out.Bytes()), nil
+}
+
 // write writes a page. It first builds the whole page, so the browser never gets half a page with the status 200.
 func (c *console) write(w http.ResponseWriter, status int, page string, f frame) {
-	var out bytes.Buffer
-	if err := c.templates().ExecuteTemplate(&out, page+".html", f); err != nil {
+	html, err := c.render(page+".html", f)
+	if err != nil {
 		c.Logger.Error("the console cannot show a page", "page", page, "err", err)
 		http.Error(w, "The console cannot show this page. The log of the broker has the reason.", http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	w.Write(out.Bytes())
+	w.Write(html)
 }
 
 // number writes an integer like 18,402,113.

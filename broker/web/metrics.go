@@ -41,6 +41,7 @@ func metricsHandler(node prometheus.Collector, rights Rights) http.Handler {
 		if rights != nil {
 			metrics = onlyVisible(metrics, func(what acl.Resource) bool { return rights.Allows(r.Context(), acl.Describe, what) })
 		}
+		metrics = withEscapedLabels(metrics) // last, because ACLs apply to the real names
 		promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}).ServeHTTP(w, r)
 	})
 }
