@@ -34,6 +34,7 @@ func mounted() string {
 
 // ofRunningBroker returns the flags and variables of the container's broker, if a subcommand has only the flag --container. A container
 // engine gives the health check neither the broker's flags nor the variables that a script has added.
+// An explicit variable of the subcommand overrides both.
 func (f *flags) ofRunningBroker(m container.Machine) (*flags, environment) {
 	changed := 0
 	f.VisitAll(func(flag *pflag.Flag) {
@@ -58,7 +59,15 @@ func (f *flags) ofRunningBroker(m container.Machine) (*flags, environment) {
 	if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() { // a script can have removed it
 		theirs.file = file
 	}
-	return theirs, p.Env
+	if environment(m.Env).get(brokerEnvVariable) == "true" {
+		return theirs, p.Env
+	}
+	explicit := m.Explicit(p)
+	properties, _ := container.Properties(explicit, propertyPrefix) // readEnvironment reports the warnings
+	for key, value := range properties {
+		theirs.overrides = append(theirs.overrides, key+"="+value)
+	}
+	return theirs, environment(p.Env).with(explicit)
 }
 
 // readEnvironment reads the cluster id and the broker properties in the environment. These properties override the properties that o

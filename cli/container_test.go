@@ -83,6 +83,7 @@ func TestFlagsOfTheRunningBroker(t *testing.T) {
 		"proc/self/mountinfo": file("own"),
 		"proc/1/cmdline":      file("blumfeld --container --listeners PLAINTEXT://:1 "), "proc/1/mountinfo": file("another"),
 		"proc/1/status": file("\nUid:\t0\t0\t0\t0\n"), "proc/2/status": file("\nUid:\t0\t0\t0\t0\n"),
+		"proc/1/environ": file("KAFKA_NODE_ID=2 "),
 		"proc/2/cmdline": file("blumfeld health --container "), "proc/2/mountinfo": file("own"),
 		"proc/3/cmdline": file("blumfeld --container removed.properties --listeners PLAINTEXT://:3 "), "proc/3/mountinfo": file("own"),
 		"proc/3/environ": file("KAFKA_NODE_ID=3 "), "proc/3/status": file("\nUid:\t0\t0\t0\t0\n"),
@@ -96,6 +97,37 @@ func TestFlagsOfTheRunningBroker(t *testing.T) {
 		o, err := f.options(false, env)
 		if got := o.properties["node.id"] + " " + o.properties["listeners"]; err != nil || got != want {
 			t.Errorf("with %q, the id and the listeners are %q, want %q; error: %v", args, got, want, err)
+		}
+	}
+}
+
+func TestExplicitVariableOverridesTheRunningBroker(t *testing.T) {
+	const ofContainer = "KAFKA_NODE_ID=1 KAFKA_NUM_PARTITIONS=1 CLUSTER_ID=old"
+	file := func(text string) *fstest.MapFile {
+		return &fstest.MapFile{Data: []byte(strings.ReplaceAll(text, " ", "\x00"))}
+	}
+	root := fstest.MapFS{
+		"proc/1/cmdline": file("blumfeld --container --num-partitions 2 "),
+		"proc/1/environ": file(ofContainer + " KAFKA_BROKER_RACK=script "),
+		"proc/1/status":  file("\nUid:\t0\t0\t0\t0\n"),
+	}
+	for variables, want := range map[string]string{
+		ofContainer:                                    "1 2 script old",
+		"KAFKA_NODE_ID=7 CLUSTER_ID=new":               "7 2 script new",
+		"KAFKA_NUM_PARTITIONS=7":                       "1 7 script old",
+		"KAFKA_BROKER_RACK=":                           "1 2  old",
+		"KAFKA_NODE_ID=7 BLUMFELD_USE_BROKER_ENV=true": "1 2 script old",
+	} {
+		f := newFlags(environment(nil).get)
+		if err := f.Parse([]string{"--container"}); err != nil {
+			t.Fatal(err)
+		}
+		f, env := f.ofRunningBroker(container.Machine{Env: strings.Fields(variables), Root: root})
+		o, err := f.options(false, env)
+		p := o.properties
+		got := strings.Join([]string{p["node.id"], p["num.partitions"], p["broker.rack"], o.clusterID}, " ")
+		if err != nil || got != want {
+			t.Errorf("%s: got %q, %v; want %q", variables, got, err, want)
 		}
 	}
 }

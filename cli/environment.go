@@ -1,6 +1,11 @@
 package cli
 
-import "blumfeld/internal/lib/system"
+import (
+	"slices"
+	"strings"
+
+	"blumfeld/internal/lib/system"
+)
 
 // The names of the environment variables, as other container images have them. Their comments are the text of docs/reference/commands.md.
 const (
@@ -34,6 +39,8 @@ const (
 	faultsVariable = "BLUMFELD_FAULTS"
 	// With `--container`: the default of `--chaos`.
 	chaosVariable = "BLUMFELD_CHAOS"
+	// With `--container`: if `true`, a command that takes the running broker's variables ignores its own.
+	brokerEnvVariable = "BLUMFELD_USE_BROKER_ENV"
 )
 
 // environment has the variables of the process, in the form of os.Environ.
@@ -42,4 +49,14 @@ type environment []string
 func (e environment) get(name string) string {
 	value, _ := system.LookupEnv(e, name)
 	return value
+}
+
+// with returns a copy in which these variables replace those of the same names.
+func (e environment) with(overrides []string) environment {
+	kept := slices.DeleteFunc(slices.Clone(e), func(entry string) bool {
+		name, _, _ := strings.Cut(entry, "=")
+		_, overridden := system.LookupEnv(overrides, name)
+		return overridden
+	})
+	return append(kept, overrides...)
 }

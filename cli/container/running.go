@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -39,4 +40,13 @@ func (m Machine) Broker() (_ Process, ok bool) {
 		return p, true
 	}
 	return Process{}, false
+}
+
+// Explicit returns the variables that were set for this process alone, as with `docker exec -e`. The engine does not
+// mark them. They are those that neither the broker has with the same value, nor process 1, which still has the
+// container's variables if a script below it has changed them for the broker.
+func (m Machine) Explicit(broker Process) []string {
+	initial, _ := fs.ReadFile(m.Root, "proc/1/environ") // it can belong to another user
+	inherited := slices.Concat(broker.Env, strings.Split(string(initial), "\x00"))
+	return slices.DeleteFunc(slices.Clone(m.Env), func(entry string) bool { return slices.Contains(inherited, entry) })
 }
