@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
 
 	"blumfeld/broker/replica"
 	"blumfeld/controller/group"
@@ -100,15 +100,20 @@ func (h *Hanging) resolveLogs(ctx context.Context, logs []ledLog) error {
 	for _, log := range logs {
 		open = append(open, log.open...)
 	}
-	if err := h.end(ctx, open); err != nil {
+	if err := h.lookUp(ctx, open); err != nil {
 		return err
 	}
+	var resolving errgroup.Group // in parallel, so that a stalled follower delays only its own partitions
+	resolving.SetLimit(maxAttempts)
 	for _, log := range logs {
-		if !slices.ContainsFunc(log.open, func(o *openTxn) bool { return !o.willEnd }) {
-			log.partition.ResolveTxns(log.leaderEpoch)
-		}
+		resolving.Go(func() error {
+			if h.end(ctx, log.open) {
+				log.partition.ResolveTxns(log.leaderEpoch)
+			}
+			return nil
+		})
 	}
-	return nil
+	return resolving.Wait()
 }
 
 // TxnPartitions returns the number of partitions of __transaction_state. It is 0 if the topic does not exist.
@@ -131,9 +136,9 @@ type ledLog struct {
 type openTxn struct {
 	txn.OpenTransaction
 	leaderEpoch      int32
-	coordinatorEpoch int32 // from the producer's last marker in the log
-	logEnd           int64 // end of the log; it was read before the list of open transactions
-	willEnd          bool  // set by Hanging.end: it has its marker, or a coordinator will send it
+	coordinatorEpoch int32       // from the producer's last marker in the log
+	logEnd           int64       // end of the log; it was read before the list of open transactions
+	outcome          txn.Outcome // set by Hanging.lookUp
 }
 
 // readLedLog returns false if this broker cannot end the transactions of a partition now. Those of a mirror are ended
@@ -167,53 +172,59 @@ func readLedLog(p *replica.Partition, inDoubt bool) (ledLog, bool) {
 	return log, !unreadable
 }
 
-// end writes the markers of those transactions that are hanging, and sets willEnd.
-func (h *Hanging) end(ctx context.Context, open []*openTxn) error {
+// lookUp sets the outcome of each transaction.
+func (h *Hanging) lookUp(ctx context.Context, open []*openTxn) error {
 	if len(open) == 0 {
 		return nil
 	}
-	outcomes, err := h.outcomes(ctx, open)
+	// With stale metadata, the transactions of the partitions that it lacks would be aborted as unknown.
+	partitions := TxnPartitions(h.Set.Image())
+	stale, err := metadata.HasPartition(ctx, h.Store, metadata.TransactionStateTopic, partitions)
+	if err != nil {
+		return fmt.Errorf("reading the partitions of %s: %w", metadata.TransactionStateTopic, err)
+	}
+	if stale {
+		return fmt.Errorf("this broker has not loaded %s yet", metadata.TransactionStateTopic)
+	}
+	asked := make([]txn.OpenTransaction, len(open))
+	for i, o := range open {
+		asked[i] = o.OpenTransaction
+	}
+	outcomes, err := txn.Outcomes(ctx, h.Store, partitions, asked)
 	if err != nil {
 		return fmt.Errorf("finding the outcome of transactions that are open in logs: %w", err)
 	}
-	waited := false
 	for i, o := range open {
-		if outcomes[i] == txn.Pending {
-			o.willEnd = true
+		o.outcome = outcomes[i]
+	}
+	return nil
+}
+
+// end writes the markers of those transactions that are hanging, and reports whether it has written all.
+func (h *Hanging) end(ctx context.Context, open []*openTxn) bool {
+	all, waited := true, false
+	for _, o := range open {
+		if o.outcome == txn.Pending {
 			continue
 		}
 		if o.Partition.Topic == metadata.ConsumerOffsetsTopic && !waited && !o.InDoubt { // Resolve retries instead
 			h.waitForGroups(ctx)
 			waited = true // wait only once, because with a corrupt partition each wait takes groupsLoadLimit
 		}
-		o.willEnd = h.writeMarker(ctx, o, outcomes[i] == txn.Committed)
+		if !h.writeMarker(ctx, o) {
+			all = false
+		}
 	}
-	return nil
-}
-
-func (h *Hanging) outcomes(ctx context.Context, open []*openTxn) ([]txn.Outcome, error) {
-	// With stale metadata, the transactions of the partitions that it lacks would be aborted as unknown.
-	partitions := TxnPartitions(h.Set.Image())
-	stale, err := metadata.HasPartition(ctx, h.Store, metadata.TransactionStateTopic, partitions)
-	if err != nil {
-		return nil, err
-	}
-	if stale {
-		return nil, fmt.Errorf("this broker has not loaded %s yet", metadata.TransactionStateTopic)
-	}
-	asked := make([]txn.OpenTransaction, len(open))
-	for i, o := range open {
-		asked[i] = o.OpenTransaction
-	}
-	return txn.Outcomes(ctx, h.Store, partitions, asked)
+	return all
 }
 
 // writeMarker reports whether it has ended the transaction.
-func (h *Hanging) writeMarker(ctx context.Context, o *openTxn, commit bool) bool {
+func (h *Hanging) writeMarker(ctx context.Context, o *openTxn) bool {
 	p, err := h.Set.GetByID(o.TopicID, o.Partition.Topic, o.Partition.Partition)
 	if err != nil || p.CheckLeader(o.leaderEpoch) != nil {
 		return false // the offsets of o can belong to another transaction now
 	}
+	commit := o.outcome == txn.Committed
 	err = h.Writer.Write(ctx, txn.Markers{
 		ProducerID: o.ProducerID, Epoch: o.Epoch, Commit: commit,
 		CoordinatorEpoch: o.coordinatorEpoch, Partitions: []txn.TopicPartition{o.Partition}, OpenBefore: o.logEnd,
@@ -294,9 +305,12 @@ func (h *Hanging) check(ctx context.Context, limit time.Duration) error {
 		}
 	}
 	h.last = now
-	err := h.end(ctx, suspects)
-	for _, o := range suspects {
-		now[o.place()] = o.willEnd
+	if err := h.lookUp(ctx, suspects); err != nil {
+		return err
 	}
-	return err
+	for _, o := range suspects {
+		now[o.place()] = o.outcome == txn.Pending
+	}
+	h.end(ctx, suspects)
+	return nil
 }

@@ -182,6 +182,12 @@ func (r receipt) report(m txn.Markers) error {
 		return kerr.NotLeaderForPartition
 	}
 	key := decision.Key{ProducerID: m.ProducerID, TopicID: r.partition.TopicID(), Partition: r.partition.ID()}
-	m.Receipts.Add(decision.Range{Key: key, Commit: m.Commit, First: min(r.first, end.Offset), End: end})
+	epoch := m.Epoch
+	if m.TransactionVersion >= 2 {
+		epoch-- // the marker has the epoch of the next transaction
+	}
+	m.Receipts.Add(decision.Range{
+		Key: key, Commit: m.Commit, Epoch: max(epoch, 0), First: min(r.first, end.Offset), End: end,
+	})
 	return nil
 }

@@ -80,7 +80,7 @@ func (d *metadata) producerIDs() []int64 {
 // outcome returns how o ends, according to the record of one transactional id.
 func (d *metadata) outcome(o *OpenTransaction) Outcome {
 	key := decision.Key{ProducerID: o.ProducerID, TopicID: o.TopicID, Partition: o.Partition.Partition}
-	ended, committed := d.decisions.Outcome(key, o.Start)
+	ended, committed := d.decisions.Outcome(key, o.Epoch, o.Start)
 	switch {
 	case committed, d.committedEpoch(o):
 		return Committed
@@ -115,5 +115,9 @@ func (d *metadata) isCurrent(o *OpenTransaction) bool {
 // committedEpoch reports whether the epoch proves that o is the last committed transaction. It covers records without
 // decisions, from an import or an older version. Only the new protocol gives each transaction its own epoch.
 func (d *metadata) committedEpoch(o *OpenTransaction) bool {
-	return d.state == CompleteCommit && d.version >= 2 && o.ProducerID == d.prevProducerID && o.Epoch == d.lastEpoch
+	producerID := d.producerID
+	if d.epoch == 0 { // the commit has replaced the producer id
+		producerID = d.prevProducerID
+	}
+	return d.state == CompleteCommit && d.version >= 2 && o.ProducerID == producerID && o.Epoch == d.lastEpoch
 }

@@ -32,7 +32,7 @@ func TestOutcomes(t *testing.T) {
 		{"aborted before the open one", metadata{producerID: 7, epoch: 3, state: Ongoing, partitions: []TopicPartition{tp}, decisions: decided(false, 1)}, 3, Aborted},
 		{"open at the offsets of a lost one", metadata{producerID: 7, epoch: 3, state: Ongoing, partitions: []TopicPartition{tp}, decisions: decided(true, 0)}, 3, Pending},
 		{"open with a later epoch", metadata{producerID: 7, epoch: 4, state: Ongoing, partitions: []TopicPartition{tp}}, 3, Aborted},
-		{"committed, new protocol", metadata{producerID: 7, prevProducerID: 7, epoch: 4, lastEpoch: 3, version: 2, state: CompleteCommit}, 3, Committed},
+		{"committed, new protocol", metadata{producerID: 7, epoch: 4, lastEpoch: 3, version: 2, state: CompleteCommit}, 3, Committed},
 		{"committed with the last epoch", metadata{producerID: 9, prevProducerID: 7, epoch: 0, lastEpoch: maxEpoch - 1, version: 2, state: CompleteCommit}, maxEpoch - 1, Committed},
 		{"a later transaction was committed, old protocol", metadata{producerID: 7, epoch: 3, state: CompleteCommit}, 2, Aborted},
 		{"a later transaction was committed, new protocol", metadata{producerID: 7, epoch: 4, lastEpoch: 3, version: 2, state: CompleteCommit}, 2, Aborted},

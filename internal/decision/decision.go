@@ -47,6 +47,7 @@ func (k *Key) compare(other *Key) int {
 type Range struct {
 	Key
 	Commit bool
+	Epoch  int16    // the producer epoch of the first transaction, if it was committed
 	First  int64    // the offset at which the first transaction began; 0 if the leader did not know it
 	End    Position // after the last marker, and not after the producer's next record
 }
@@ -103,14 +104,15 @@ func (l List) indexAfter(key Key, at Position) int {
 	return i
 }
 
-// Outcome looks up the transaction that began at start. It has ended if a later marker exists. It counts as committed
-// only if a range of commits covers it: the outcome of a transaction before the first range is unknown.
-func (l List) Outcome(key Key, start Position) (ended, committed bool) {
+// Outcome looks up a transaction by its producer epoch and its start. It has ended if a later marker exists. It counts
+// as committed only if a range of commits covers it: the outcome of a transaction before the first range is unknown.
+func (l List) Outcome(key Key, epoch int16, start Position) (ended, committed bool) {
 	i := l.indexAfter(key, start)
 	if i == len(l) || l[i].Key != key {
 		return false, false
 	}
-	return true, l[i].Commit && l[i].First <= start.Offset
+	covered := l[i].Epoch <= epoch && l[i].First <= start.Offset
+	return true, covered && l[i].Commit
 }
 
 // Latest returns the last range of each key. If its marker is durable, so are the earlier ones.

@@ -27,12 +27,12 @@ func TestListAgainstModel(t *testing.T) {
 				*end = Position{end.LeaderEpoch + 1, rng.Int64N(end.Offset + 1)}
 			}
 			next := transaction{key: key, start: *end, commit: rng.IntN(3) > 0}
-			if ended, _ := list.Outcome(key, next.start); ended {
+			if ended, _ := list.Outcome(key, 0, next.start); ended {
 				t.Fatalf("seed %d: the running transaction %+v has ended in %+v", seed, next, list)
 			}
 			end.Offset += 2 + rng.Int64N(5)
 			flushed := list.Latest() // a flush can finish after the next marker
-			list = list.With(List{{key, next.commit, next.start.Offset, *end}})
+			list = list.With(List{{key, next.commit, 0, next.start.Offset, *end}})
 			if rng.IntN(15) == 0 {
 				list = list.Without(flushed)
 				if len(list) != 1 {
@@ -49,7 +49,7 @@ func TestListAgainstModel(t *testing.T) {
 				t.Fatalf("seed %d: %+v was decoded as %+v, %v", seed, list, stored, err)
 			}
 			for _, old := range history {
-				ended, committed := list.Outcome(old.key, old.start)
+				ended, committed := list.Outcome(old.key, 0, old.start)
 				if !old.durable && (!ended || committed != old.commit) {
 					t.Fatalf("seed %d: %+v has ended=%v, committed=%v in %+v", seed, old, ended, committed, list)
 				}
@@ -66,13 +66,23 @@ func TestEqualOutcomesShareARange(t *testing.T) {
 	if want := (List{{Commit: true, First: 10, End: Position{0, 1000}}}); !slices.Equal(list, want) {
 		t.Errorf("the list is %+v, want %+v", list, want)
 	}
-	if ended, committed := list.Outcome(Key{}, Position{0, 9}); !ended || committed {
+	if ended, committed := list.Outcome(Key{}, 0, Position{0, 9}); !ended || committed {
 		t.Errorf("a transaction before the range has ended=%v, committed=%v, want true and false", ended, committed)
 	}
 }
 
+// After a repeated marker, only the epoch separates a range from the transactions whose ranges were dropped.
+func TestRangeWithoutFirstOffset(t *testing.T) {
+	list := List{{Commit: true, Epoch: 5, End: Position{0, 100}}}
+	for epoch, want := range map[int16]bool{4: false, 5: true} {
+		if _, committed := list.Outcome(Key{}, epoch, Position{0, 50}); committed != want {
+			t.Errorf("epoch %d: committed=%v, want %v", epoch, committed, want)
+		}
+	}
+}
+
 func FuzzDecode(f *testing.F) {
-	valid := List{{Key{1, [16]byte{2}, 3}, true, 4, Position{5, 6}}}.Append(nil)
+	valid := List{{Key{1, [16]byte{2}, 3}, true, 7, 4, Position{5, 6}}}.Append(nil)
 	for n := range valid {
 		f.Add(valid[:n+1])
 	}

@@ -11,7 +11,7 @@ import (
 //
 //	list  = group* 0
 //	group = number of ranges, producer id, topic id (16 bytes), range*
-//	range = partition, leader epoch * 2 + commit, end offset, end offset - first offset
+//	range = partition, producer epoch, leader epoch * 2 + commit, end offset, end offset - first offset
 
 // ErrMalformed is the error of Decode.
 var ErrMalformed = errors.New("malformed list of transaction decisions")
@@ -48,6 +48,7 @@ func (r *Range) append(b []byte) []byte {
 		epochAndCommit |= 1
 	}
 	b = binary.AppendUvarint(b, uint64(r.Partition))
+	b = binary.AppendUvarint(b, uint64(r.Epoch))
 	b = binary.AppendUvarint(b, epochAndCommit)
 	b = binary.AppendUvarint(b, uint64(r.End.Offset))
 	return binary.AppendUvarint(b, uint64(r.End.Offset-r.First))
@@ -98,6 +99,7 @@ func (d *decoder) appendGroup(list List, n int) List {
 	d.rest = d.rest[copied:]
 	for i := 0; i < n && !d.failed; i++ {
 		r.Partition = int32(d.uvarint(math.MaxInt32))
+		r.Epoch = int16(d.uvarint(math.MaxInt16))
 		epochAndCommit := d.uvarint(math.MaxUint32)
 		r.End.LeaderEpoch = int32(epochAndCommit >> 1)
 		r.Commit = epochAndCommit&1 == 1
