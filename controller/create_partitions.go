@@ -44,9 +44,25 @@ func tooManyAdditionalPartitions(img *metadata.Image, topics []NewPartitions) er
 	return nil
 }
 
-// planPartitions makes the same checks as ReplicationControlManager.createPartitions. It also refuses to add partitions to
-// __consumer_offsets. With another number of partitions, most groups would belong to another partition, and would lose their
-// offsets. In Kafka only the tool kafka-topics.sh refuses such a request.
+// checkGrowable refuses more partitions for a topic whose state depends on their number. A coordinator hashes each key
+// to a partition, so groups and transactions would lose their state. The schema registry needs a single partition.
+//
+// Deviation: Kafka accepts the request. Only kafka-topics.sh refuses it, for __consumer_offsets.
+func checkGrowable(img *metadata.Image, t *metadata.Topic) error {
+	ownSchemas := t.Name == metadata.SchemasTopic && t.Configs["blumfeld.schema.registry.owner"] == img.ClusterID()
+	switch {
+	case t.Name == metadata.ConsumerOffsetsTopic:
+		return refuse(kerr.InvalidPartitions, "The number of partitions for the offsets topic cannot be changed.")
+	case metadata.IsInternalTopic(t.Name):
+		return refuse(kerr.InvalidPartitions,
+			"The number of partitions for %s cannot be changed, because it determines the coordinators.", t.Name)
+	case ownSchemas:
+		return refuse(kerr.InvalidPartitions, "The schema registry needs %s to have a single partition.", t.Name)
+	}
+	return nil
+}
+
+// planPartitions makes the checks of ReplicationControlManager.createPartitions, and those of checkGrowable.
 func (c *Controller) planPartitions(img *metadata.Image, n NewPartitions) (*metadata.Topic, *change, error) {
 	if t, ok := img.Topic(n.Topic); ok && t.Mirrored() {
 		return nil, nil, refuse(kerr.InvalidPartitions, "The topic is a mirror, and gets its partitions from the source.")
@@ -60,11 +76,12 @@ func (c *Controller) planPartitionsWith(img *metadata.Image, n NewPartitions, bo
 	if !ok {
 		return nil, nil, refuseWithCode(kerr.UnknownTopicOrPartition)
 	}
+	if err := checkGrowable(img, old); err != nil {
+		return nil, nil, err
+	}
 	have := len(old.Partitions)
 	additional := int(n.Count) - have
 	switch {
-	case n.Topic == metadata.ConsumerOffsetsTopic:
-		return nil, nil, refuse(kerr.InvalidPartitions, "The number of partitions for the offsets topic cannot be changed.")
 	case additional == 0:
 		return nil, nil, refuse(kerr.InvalidPartitions, "Topic already has %d partition(s).", have)
 	case additional < 0:

@@ -17,7 +17,7 @@ import (
 // earlier: when these partitions are in the metadata. A request for too many new
 // partitions gets POLICY_VIOLATION with a message; Kafka answers UNKNOWN_SERVER_ERROR
 // for every topic of the request. The broker refuses to add partitions to
-// __consumer_offsets. In Kafka only the tool kafka-topics.sh refuses this.
+// the internal topics, and to the topic of its schema registry.
 
 func createPartitions(ctx context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.CreatePartitionsRequest)
