@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -16,8 +18,24 @@ import (
 )
 
 func TestServeLocal(t *testing.T) {
-	t.Chdir(t.TempDir()) // the path of a socket must be short
-	const path = "a.sock"
+	t.Chdir(t.TempDir())
+	long := strings.Repeat("d", 110)
+	if err := os.Mkdir(long, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Run("short path", func(t *testing.T) { testServeLocal(t, "a.sock") })
+	for name, tmp := range map[string]string{"long path": ".", "long path and TMPDIR": long} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("TMPDIR", tmp)
+			testServeLocal(t, filepath.Join(long, "a.sock"))
+			if left, _ := filepath.Glob(filepath.Join(tmp, "blumfeld*")); len(left) > 0 {
+				t.Errorf("temporary files are left: %q", left)
+			}
+		})
+	}
+}
+
+func testServeLocal(t *testing.T, path string) {
 	if err := os.WriteFile(path, []byte("1 of a killed process"), 0o644); err != nil {
 		t.Fatal(err)
 	}

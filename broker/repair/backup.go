@@ -61,11 +61,12 @@ func (o Options) writeBackup(ctx context.Context, w io.Writer) (err error) {
 		defer conn.Close()
 		defer context.AfterFunc(ctx, func() { conn.Close() })()
 		return receiveBackup(w, conn)
-	case !errors.Is(err, fs.ErrNotExist) && !oserr.Is(err, syscall.ECONNREFUSED) && !oserr.Is(err, syscall.EINVAL):
+	case oserr.Is(err, syscall.ENAMETOOLONG):
+		o.Logger.Warn("the backup works only if the broker is stopped", "err", err)
+	case !errors.Is(err, fs.ErrNotExist) && !oserr.Is(err, syscall.ECONNREFUSED):
 		return err
 	}
-	// No broker listens on the socket, so this process reads the metadata store itself. (EINVAL means that the path is
-	// too long for a socket.)
+	// No broker listens on the socket, so this process reads the metadata store itself.
 	if _, err := os.Stat(logdirs.MetadataFolder(o.Values)); err != nil { // without this check, openStore would create an empty store
 		return fmt.Errorf("no metadata: %w; %s", err, onlyVoters)
 	}

@@ -15,8 +15,8 @@ import (
 // connection. Clients send nothing. Only users with access to the directory can connect.
 const backupSocket = "backup.sock"
 
-// ServeBackups serves the socket in `dir`, one connection at a time, until `stop` is called. If it cannot create the socket, for example because the
-// path is too long, users can make a backup only while the broker is stopped.
+// ServeBackups serves the socket in `dir`, one connection at a time, until `stop` is called.
+// If it cannot create the socket, users can make a backup only while the broker is stopped.
 func ServeBackups(n network.Network, dir string, s store.Store, logger *slog.Logger) (stop func()) {
 	return ServeFullBackups(n, dir, s, nil, logger)
 }
