@@ -49,7 +49,7 @@ func TestReadsWithoutController(t *testing.T) {
 		end, other string // when it refuses
 	}{
 		"it is cut off":              {newNodes, func(c *nodes) { c.CutOff(0) }, always, sometimes},
-		"the other nodes have ended": {newNodes, func(c *nodes) { c.Killed(1, 2) }, never, never},
+		"the other nodes have ended": {newNodes, func(c *nodes) { c.Killed(1, 2) }, sometimes, sometimes}, // or a firewall rejects
 		"the controllers are silent": {newNodesWithControllers, func(c *nodes) { c.Pause(3); c.Pause(4); c.Pause(5) }, never, never},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -114,4 +114,20 @@ func TestConsumerLeavesHalfOfTheBrokers(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestLastBrokerServesConsumers starts consumers in each phase of the reminders.
+func TestLastBrokerServesConsumers(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newNodes(t)
+		c.StartAll()
+		c.CreateTopicOn(c.Admin, topic, []int32{1, 2, 3})
+		c.Produce(c.Admin, topic, "kept")
+		c.Killed(1, 2)
+		wait.Pass(15 * time.Second)
+		for range 10 {
+			c.AwaitFirstValue(topic, "kept")
+			wait.Pass(700 * time.Millisecond)
+		}
+	})
 }

@@ -87,7 +87,7 @@ func TestRelapsesProlongTheMark(t *testing.T) {
 }
 
 func TestTwelveSecondsOfSigns(t *testing.T) {
-	silent, dead, same, ahead := Probe{}, Probe{Refused: true}, Probe{Answered: true}, Probe{Answered: true, Revision: 9, Replaced: true}
+	silent, refused, same, ahead := Probe{}, Probe{Refused: true}, Probe{Answered: true}, Probe{Answered: true, Revision: 9, Replaced: true}
 	for name, test := range map[string]struct {
 		signs       Signs
 		want        Kind
@@ -96,7 +96,7 @@ func TestTwelveSecondsOfSigns(t *testing.T) {
 		"a single node hangs":      {Signs{DiskHangs: true, Confirmed: true}, DiskHangs, nil},
 		"it hangs and is replaced": {Signs{DiskHangs: true, Heard: true, Probes: []Probe{same, ahead}}, DiskHangs, []DisconnectScope{Everybody}},
 		"the store hangs for all":  {Signs{Heard: true, StoreFails: true, Probes: []Probe{same}}, "", nil},
-		"the others are dead":      {Signs{Probes: []Probe{dead, dead}}, "", nil},
+		"the others refuse":        {Signs{Probes: []Probe{refused, refused}}, "", []DisconnectScope{RecordUsers, RecordUsers}},
 		"it reaches one of two":    {Signs{Probes: []Probe{same, silent}}, "", nil},
 		"it reaches one of four":   {Signs{Probes: []Probe{same, silent, silent, silent}}, Isolated, []DisconnectScope{RecordUsers, RecordUsers}},
 	} {

@@ -17,7 +17,7 @@ const (
 type Probe struct {
 	Broker   int32
 	Answered bool
-	Refused  bool  // by its machine, so its process has ended
+	Refused  bool  // its process has ended, or a firewall rejects the connection
 	Revision int64 // of its metadata; 0 if it does not tell
 	Replaced bool  // in this metadata the asking broker is fenced, or has a mark that stalls
 }
@@ -56,9 +56,9 @@ type Conduct struct {
 	Dismiss DisconnectScope
 	// Outdated is a revision in which other brokers have its work, and which it has not applied; or 0.
 	Outdated int64
-	// Unsure says that the cluster may have gone on without it. Brokers whose processes have ended are no reason for that.
+	// Unsure says that the cluster may have gone on without it.
 	Unsure bool
-	// Reminds is true from time to time while it is Unsure and misses at least half of the brokers.
+	// Reminds is true from time to time while it may be replaced and misses at least half of the brokers.
 	Reminds bool
 }
 
@@ -92,12 +92,13 @@ func (s *Self) Look(at Signs) Conduct {
 			silent++
 		}
 	}
+	noController := !at.Heard && s.unconfirmed >= Patience
 	switch {
 	case at.DiskHangs:
 		c.Sick, c.Report.Own = DiskHangs, DiskHangs
 	case at.Heard && at.StoreFails && s.unmoved >= Patience && newest.Revision > at.Known:
 		c.Sick, c.Report.Own = MetadataHangs, MetadataHangs
-	case !at.Heard && s.unconfirmed >= Patience && silent > 0 && (answered == 0 || silent > answered+1):
+	case noController && silent > 0 && (answered == 0 || silent > answered+1):
 		c.Sick = Isolated
 	default:
 		c.Sick = at.Marked
@@ -108,9 +109,13 @@ func (s *Self) Look(at Signs) Conduct {
 			c.Sick = MetadataHangs
 		}
 	}
-	c.Unsure = c.Outdated > 0 || !at.Heard && s.unconfirmed >= Patience && silent > 0
-	apart := c.Unsure && silent > answered
+	unreached := len(c.Report.Unreached)
+	mayBeReplaced := c.Outdated > 0 || (noController && unreached > 0)
+	apart := mayBeReplaced && unreached > answered
 	c.Reminds = apart && s.sinceReminder < remindFor
+	// Brokers that refuse connections have probably stopped, so this one serves all reads between the reminders.
+	probablyLast := apart && silent == 0 && c.Outdated == 0
+	c.Unsure = c.Reminds || (mayBeReplaced && !probablyLast)
 	replaced := c.Outdated > 0 || at.DiskHangs && at.Marked != "" && at.Applied == at.Known
 	switch {
 	case replaced && !s.replaced:
