@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/admin/placement"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/lib/backoff"
 )
 
@@ -22,6 +23,8 @@ type Spread struct {
 	Running   []Move
 	Draining  []int32
 	Automatic bool // the cluster balances itself
+
+	tier rpc.TierExclusions
 }
 
 // Spread reads the facts.
@@ -34,6 +37,10 @@ func (c *Client) Spread(ctx context.Context) (s *Spread, err error) {
 	}
 	s.Dirs = c.Dirs(ctx)
 	if s.Running, err = c.Moves(ctx, s.Dirs); err != nil {
+		return nil, err
+	}
+	s.tier, err = c.tierExclusions(ctx)
+	if err != nil {
 		return nil, err
 	}
 	s.Draining, s.Automatic, err = c.ownMoves(ctx)
@@ -119,6 +126,9 @@ func (s *Spread) cluster(leaving []int32) (c placement.Cluster) {
 	for _, t := range s.Topics {
 		for _, p := range t.Partitions {
 			l := placement.Load{Partition: placement.Partition{Topic: p.Topic, Number: p.ID, Replicas: p.Replicas}, Bytes: sizes[p.Place()], Internal: t.Internal}
+			if s.tier.Covers(t.Name) {
+				l.Barred = s.tier.Barred
+			}
 			switch to, moves := targets[p.Place()]; {
 			case p.Leader < 0:
 				l.Freedom = placement.Pinned

@@ -62,14 +62,20 @@ func (s *Spread) PlanDrain(broker int32) ([]Move, error) {
 		p := stuck[0]
 		l := c.Loads[slices.IndexFunc(c.Loads, func(l placement.Load) bool { return l.Topic == p.Topic && l.Number == p.Number })]
 		free := slices.DeleteFunc(slices.Clone(c.Hosts), func(h placement.Host) bool { return h.Role != placement.Open || slices.Contains(p.Replicas, h.ID) })
+		needed := len(p.Replicas) - len(except(p.Replicas, append([]int32{broker}, s.Draining...)))
+		barred := func(h placement.Host) bool { return slices.Contains(l.Barred, h.ID) }
+		withStore := slices.DeleteFunc(slices.Clone(free), barred)
 		switch {
 		case l.Freedom == placement.Pinned && slices.ContainsFunc(s.Nodes, func(n *Node) bool { return n.Port < 0 }):
 			return refuse("%s-%d has no leader, and the rebuilt metadata waits for the logs of other brokers; see blumfeld cluster status", p.Topic, p.Number)
 		case l.Freedom == placement.Pinned:
 			return refuse("%s-%d has no leader to copy from; start one of its brokers, or delete the topic", p.Topic, p.Number)
-		case len(free) < len(p.Replicas)-len(except(p.Replicas, append([]int32{broker}, s.Draining...))):
+		case len(free) < needed:
 			return refuse("%s-%d needs %d brokers for its replicas, and too few others are up and take replicas; add a broker, or keep fewer "+
 				"replicas with blumfeld cluster move --replicas", p.Topic, p.Number, len(p.Replicas))
+		case len(withStore) < needed:
+			return refuse("%s-%d is tiered, and too few other brokers read the cluster's tiered storage; "+
+				"see blumfeld cluster status", p.Topic, p.Number)
 		}
 		return refuse("the disks of the other brokers have no room for %s, such as %s-%d", somePartitions(len(stuck)), p.Topic, p.Number)
 	}

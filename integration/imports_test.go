@@ -129,7 +129,7 @@ var allowed = map[string][]string{
 	"admin/jsonl":              {"internal/lib/escape"},                // the commands and the console write records in one form
 
 	// admin owns what the console and the commands ask of a cluster. It is a Kafka client, so it knows no part of the broker.
-	"admin": {"admin/placement", "internal/kafka/listoffsets", "internal/lib/units", "protocol", "security/acl"},
+	"admin": {"admin/placement", "internal/kafka/listoffsets", "internal/kafka/rpc", "internal/lib/units", "protocol", "security/acl"},
 	// balance runs on the active controller. It shares the pure planner with the commands, so both see the same plan.
 	"broker/balance": {"admin/placement", "broker/config", "broker/peer", "controller", "controller/metadata"},
 

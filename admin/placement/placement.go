@@ -37,6 +37,8 @@ type Request struct {
 	Brokers    []Broker
 	Factor     int  // the new replication factor; 0: each partition keeps its own
 	Spread     bool // also move replicas that could stay, for racks and even counts
+	// Barred reports whether a broker takes no new replicas of a topic. It can be nil.
+	Barred func(topic string, broker int32) bool
 }
 
 // Plan returns the partitions that change, with their new replicas, sorted by topic and number.
@@ -89,6 +91,7 @@ func (part *partition) had(broker int32) bool { return slices.Contains(part.befo
 
 type planner struct {
 	spread          bool
+	barred          func(topic string, broker int32) bool
 	brokers         map[int32]Broker
 	racks           map[int32]int // a number for the rack of each broker
 	live            []int32
@@ -99,6 +102,7 @@ type planner struct {
 
 func newPlanner(r Request) *planner {
 	p := &planner{spread: r.Spread, brokers: map[int32]Broker{}, racks: map[int32]int{}, replicas: counts{}, leads: counts{}}
+	p.barred = r.Barred
 	for i, b := range r.Brokers {
 		p.brokers[b.ID], p.racks[b.ID] = b, i
 		if b.Rack != "" {
@@ -118,6 +122,14 @@ func newPlanner(r Request) *planner {
 		t.parts, p.parts = append(t.parts, part), append(p.parts, part)
 	}
 	return p
+}
+
+// accepts reports whether a live broker can be added to the planned replicas of a partition.
+func (p *planner) accepts(part *partition, broker int32) bool {
+	if part.has(broker) {
+		return false
+	}
+	return p.barred == nil || part.had(broker) || !p.barred(part.Topic, broker)
 }
 
 // inRack returns how many replicas of a partition are in the rack of a broker.
@@ -145,7 +157,7 @@ func (p *planner) trim(part *partition) {
 	if p.spread {
 		unused := map[int]bool{}
 		for _, b := range p.live {
-			if p.inRack(part, b) == 0 {
+			if p.inRack(part, b) == 0 && p.accepts(part, b) {
 				unused[p.racks[b]] = true
 			}
 		}
@@ -164,7 +176,7 @@ func (p *planner) trim(part *partition) {
 // fill adds the missing replicas.
 func (p *planner) fill(part *partition) error {
 	for len(part.Replicas) < part.factor {
-		free := slices.DeleteFunc(slices.Clone(p.live), part.has)
+		free := slices.DeleteFunc(slices.Clone(p.live), func(b int32) bool { return !p.accepts(part, b) })
 		if len(free) == 0 {
 			return fmt.Errorf("%s-%d needs %d replicas, but has only %d broker(s) for them", part.Topic, part.Number, part.factor, len(part.Replicas))
 		}
@@ -216,7 +228,7 @@ func (p *planner) handOver(parts []*partition, from, to int32) bool {
 	var best *partition
 	var lowest int
 	for _, part := range parts {
-		if !part.has(from) || part.has(to) {
+		if !part.has(from) || !p.accepts(part, to) {
 			continue
 		}
 		copies, leads := one(part.had(from))-one(part.had(to)), from == part.before[0]

@@ -130,7 +130,8 @@ func TestMatrixOfOperations(t *testing.T) {
 		rpc.ResyncMirror: {acl.Alter}, rpc.PromoteMirror: {acl.Alter}, rpc.DeleteMirror: {acl.Alter},
 		rpc.ListMirrors: describers, rpc.DescribeMirror: describers, rpc.MirrorProgress: nodes, rpc.MirrorOffsets: nodes, rpc.ProbeMirror: nodes,
 		rpc.MirrorFence: {acl.Alter}, rpc.MirrorACLs: {acl.Alter}, rpc.MirrorNames: nodes, rpc.ImportSchemas: nodes,
-		rpc.DescribeTier: describers, rpc.FindMirror: describers, rpc.ReadStray: describers, rpc.ReportClientMetrics: describers,
+		rpc.TierPlacement: describers,
+		rpc.DescribeTier:  describers, rpc.FindMirror: describers, rpc.ReadStray: describers, rpc.ReportClientMetrics: describers,
 		rpc.ListStrays: describers, rpc.ReportEvidence: describers, rpc.ReportHealth: describers, rpc.DeleteStrays: {acl.Alter},
 	}
 	withBothPolicies(t, func(t *testing.T, open bool) {

@@ -33,6 +33,7 @@ func operations() map[rpc.Op]operation {
 		rpc.ListStrays:     {0, 0, describesCluster},
 		rpc.ReadStray:      {0, 0, describesSomething},
 		rpc.DescribeTier:   {0, 0, describesCluster},
+		rpc.TierPlacement:  {0, 0, describesCluster},
 		rpc.DeleteStrays:   {0, 0, func(_ *Deps, r *Request) error { return r.Check(acl.Alter, acl.Cluster()) }},
 		rpc.GroupHistory:   {0, 0, describesGroup},
 		rpc.WriteSchemas:   {0, 0, forVisitor},

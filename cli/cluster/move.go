@@ -176,7 +176,11 @@ func (m *mover) run(ctx context.Context) error {
 	case len(ours) > 0: // its replicas are those of both sides, from which no plan can start
 		return call.Errorf(call.Failed, "%v is already moving", place(ours[0].Place)).Try("Wait with blumfeld cluster move --follow, or use --cancel.")
 	}
-	moves, err := m.plan(l, dirs)
+	excluded, err := m.admin.Exclusions(ctx, dirs)
+	if err != nil {
+		return err
+	}
+	moves, err := m.plan(l, dirs, excluded)
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ type goal struct {
 }
 
 // plan returns the moves that reach the goal.
-func (g goal) plan(l *admin.Layout, dirs []admin.Dir) ([]admin.Move, error) {
+func (g goal) plan(l *admin.Layout, dirs []admin.Dir, excluded admin.Exclusions) ([]admin.Move, error) {
 	partitions, err := g.in(l)
 	if err != nil {
 		return nil, err
@@ -33,18 +33,22 @@ func (g goal) plan(l *admin.Layout, dirs []admin.Dir) ([]admin.Move, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Only a partition that the user has named loses replicas without --replicas.
-	if len(g.partitions) > 0 && len(partitions) == 1 && g.replicas == 0 && len(g.to) < len(partitions[0].Replicas) {
+	// Only a partition that the user has named changes its replication factor without --replicas.
+	if len(g.partitions) > 0 && len(partitions) == 1 && g.replicas == 0 {
 		g.replicas = len(g.to)
 	}
 	r := placement.Request{Brokers: brokers, Factor: g.replicas, Spread: len(g.to) > 0 || len(g.off) == 0 && g.replicas == 0}
+	if len(g.to) == 0 { // a broker that the user has named is not left out silently: see checkTargets
+		r.Barred = func(topic string, broker int32) bool { return excluded(topic, broker) != "" }
+	}
 	current := make(map[admin.Place][]int32)
 	for _, p := range partitions {
 		r.Partitions, current[p.Place()] = append(r.Partitions, placement.Partition{Topic: p.Topic, Number: p.ID, Replicas: p.Replicas}), p.Replicas
 	}
 	planned, err := placement.Plan(r)
 	if err != nil {
-		return nil, call.Errorf(call.Failed, "%w", err).Try("Use more brokers, or a lower --replicas.")
+		return nil, call.Errorf(call.Failed, "%w%s", err, describeExclusions(r, excluded)).
+			Try("Use more brokers, or a lower --replicas.")
 	}
 	// One partition that needs all of --to also gets their order, so that the user can choose its leader.
 	if p := r.Partitions; len(p) == 1 && len(g.to) > 0 && (g.replicas == len(g.to) || g.replicas == 0 && len(p[0].Replicas) == len(g.to)) {
@@ -56,7 +60,34 @@ func (g goal) plan(l *admin.Layout, dirs []admin.Dir) ([]admin.Move, error) {
 			moves = append(moves, admin.NewMove(at, current[at], p.Replicas, dirs))
 		}
 	}
-	return moves, nil
+	return moves, checkTargets(moves, excluded)
+}
+
+// checkTargets refuses a plan of which the controller would start only a part.
+func checkTargets(moves []admin.Move, excluded admin.Exclusions) error {
+	for _, m := range moves {
+		for _, id := range m.To {
+			reason := excluded(m.Topic, id)
+			if reason != "" && !slices.Contains(m.From, id) {
+				return call.Errorf(call.Failed, "%v cannot move to broker %d: %s", place(m.Place), id, reason)
+			}
+		}
+	}
+	return nil
+}
+
+// describeExclusions names the brokers that a plan could not use, as a suffix for its error.
+func describeExclusions(r placement.Request, excluded admin.Exclusions) string {
+	var text strings.Builder
+	for _, b := range r.Brokers {
+		for _, p := range r.Partitions {
+			if reason := excluded(p.Topic, b.ID); reason != "" {
+				fmt.Fprintf(&text, "; broker %d takes no replicas of %s, because %s", b.ID, p.Topic, reason)
+				break
+			}
+		}
+	}
+	return text.String()
 }
 
 // brokers returns the brokers that may have the partitions afterwards.

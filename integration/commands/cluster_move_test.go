@@ -75,6 +75,7 @@ func TestClusterMove(t *testing.T) {
 		c.cluster("move %s --to 1", topic).want(call.Usage, `^4 moves, .* to copy`, `acks=all fail .*: `+topic, `Add --yes`)
 		c.runAs(types("y\n"), clusterArgs("move %s --to 1", topic)...).want(0, `\[#{30}\] 100% 4 of 4 moves`, `Finished 4 moves`)
 		c.awaitPlacement(topic, func(p kadm.PartitionDetail) bool { return slices.Equal(p.Replicas, []int32{1}) })
+		c.awaitCluster("move "+topic+" -p 0 --to 3,1,2 --dry-run", 0, `-0 +1 +3,1,2 `)
 		var plan []struct{ To []int32 }
 		c.cluster("move %s --dry-run --json", topic).decode(&plan)
 		// The topics of other tests break the tie between brokers 2 and 3.

@@ -62,6 +62,27 @@ func (t Tier) Describe(_ context.Context, c rpc.Call, rights rpc.Rights) (any, [
 	return out, nil, nil
 }
 
+// Exclusions is the handler of rpc.TierPlacement.
+func (t Tier) Exclusions(_ context.Context, _ rpc.Call, rights rpc.Rights) (any, []byte, error) {
+	image := t.Image()
+	out := rpc.TierExclusions{Barred: image.TierBarred()}
+	if len(out.Barred) == 0 {
+		return out, nil, nil
+	}
+	for _, id := range out.Barred {
+		if image.LacksTier(id) {
+			out.Lacking = append(out.Lacking, id)
+		}
+	}
+	for topic := range image.Topics() {
+		if image.Tiered(topic) && rights.May(acl.Describe, acl.Topic(topic.Name)) {
+			out.Topics = append(out.Topics, topic.Name)
+		}
+	}
+	slices.Sort(out.Topics)
+	return out, nil, nil
+}
+
 // Refresh is Broker.Refresh.
 func (t Tier) Refresh(ctx context.Context) { t.Prover.Refresh(ctx, 500*time.Millisecond) }
 

@@ -1,5 +1,7 @@
 package rpc
 
+import "slices"
+
 // DescribeTier asks any broker what the bucket has of a topic. The data of the call is the name, and the result is a TierOfTopic.
 const DescribeTier Op = "tier.describe"
 
@@ -18,4 +20,20 @@ func (t TierOfTopic) Bytes() (sum int64) {
 		sum += p.Bytes
 	}
 	return sum
+}
+
+// TierPlacement asks any broker where replicas of tiered topics cannot go. The result is a TierExclusions.
+const TierPlacement Op = "tier.placement"
+
+// TierExclusions is empty if all brokers read the cluster's store.
+type TierExclusions struct {
+	Topics  []string // the tiered ones that the caller may describe, sorted
+	Lacking []int32  // the controller refuses to assign these topics to these brokers
+	Barred  []int32  // Lacking, and the brokers that have not tested their store: a balance or a drain avoids them
+}
+
+// Covers reports whether the exclusions apply to a topic.
+func (e TierExclusions) Covers(topic string) bool {
+	_, found := slices.BinarySearch(e.Topics, topic)
+	return found
 }
