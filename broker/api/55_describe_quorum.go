@@ -20,7 +20,7 @@ import (
 //
 // A controller that does not answer has the offset -1 and no times.
 //
-// A node that is only a broker forwards the request to the active controller, as in Kafka. If
+// A node without a vote forwards the request to the active controller, as in Kafka. If
 // this controller does not answer, the broker responds with its own knowledge.
 //
 // Deviation: a single node lists no listener, because it has none for its controller.
@@ -31,7 +31,8 @@ const describeQuorumTimeout = time.Second
 func describeQuorum(ctx context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.DescribeQuorumRequest)
 	out := in.ResponseKind().(*kmsg.DescribeQuorumResponse)
-	if d.AskController != nil && !d.alone() && r.Sender == nil {
+	mayBeForwarded := r.Sender != nil && d.Observer == nil // an observer has clients on its controller listener too
+	if d.asksController() && !d.alone() && !mayBeForwarded {
 		ctx, cancel := context.WithTimeout(ctx, describeQuorumTimeout)
 		defer cancel()
 		if forwarded, err := forward[*kmsg.DescribeQuorumResponse](ctx, d, in); err == nil {

@@ -18,7 +18,7 @@ import (
 // because it has no port for other controllers. It still advertises the API, because the tool
 // kafka-metadata-quorum can then show the reason for the refusal.
 //
-// A node that is only a broker forwards the request to the active controller, as in Kafka.
+// A node without a vote forwards the request to the active controller, as in Kafka.
 //
 // Deviation: a single node does not check the endpoints in the request, because it refuses
 // every request. Kafka checks them first, and returns INVALID_REQUEST if the endpoint of the
@@ -29,7 +29,7 @@ type VoterChanges interface {
 	// AddVoter adds a controller. The errors have the codes DuplicateVoter, InvalidRequest and RequestTimedOut, and
 	// UnsupportedVersion if the cluster has only one controller.
 	AddVoter(ctx context.Context, v metadata.Voter) error
-	// RemoveVoter removes a controller. If the process of this controller still runs, the error is InvalidRequest. A
+	// RemoveVoter removes a controller, which can be running, active, or this node. A
 	// directory id of zero matches every directory. The errors have the codes VoterNotFound, InvalidRequest and
 	// RequestTimedOut.
 	RemoveVoter(ctx context.Context, id int32, directory [16]byte) error

@@ -10,8 +10,7 @@ import (
 // RemoveRaftVoter has key 81 and version 0. It implements KIP-853. AddRaftVoter explains which nodes refuse
 // or forward the request.
 //
-// Deviation: this broker refuses to remove a running controller, because the removal would end the controller's process.
-// Kafka also removes a running controller, which then continues as an observer.
+// A running controller continues as an observer, as in Kafka.
 
 func removeRaftVoter(ctx context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.RemoveRaftVoterRequest)

@@ -90,7 +90,9 @@ type Deps struct {
 	BrokenLinks func() []BrokenLink
 	// Voters changes the list of controllers. It is nil on a single node, and on a node that is only a broker.
 	Voters VoterChanges
-	// AskController sends a request to the active controller. It is nil, except on a node that is only a broker.
+	// Observer reports whether this controller was removed from the voters. It can be nil.
+	Observer func() bool
+	// AskController sends a request to the active controller. It can be nil.
 	AskController func(ctx context.Context, in kmsg.Request) (kmsg.Response, error)
 	Logger        *slog.Logger
 	LogLevel      *slog.LevelVar // the level of Logger, which clients can change (KIP-412)

@@ -9,4 +9,9 @@ func (d *Deps) alone() bool { return d.Recent == nil || d.Alone != nil && d.Alon
 func (d *Deps) joined() bool { return d.Alone != nil && !d.Alone() }
 
 // forwardsVoterChanges reports whether users change the voters, and another node must do it.
-func (d *Deps) forwardsVoterChanges() bool { return d.AskController != nil && d.Alone == nil }
+func (d *Deps) forwardsVoterChanges() bool { return d.asksController() && d.Alone == nil }
+
+// asksController reports whether this node forwards requests about the quorum, because it is no configured voter.
+func (d *Deps) asksController() bool {
+	return d.AskController != nil && (d.Observer == nil || d.Observer())
+}

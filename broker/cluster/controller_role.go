@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"blumfeld/broker/api"
@@ -22,9 +23,20 @@ type controllerRole struct {
 	opts      Options
 	listener  *server.QuorumListener // the first of `listeners`
 	listeners []*server.QuorumListener
-	voter     Voter
 	moved     []metadata.Voter // see VoterOptions.Moved
 	serving   sync.WaitGroup   // for the servers of the metadata store
+
+	voter        atomic.Pointer[Voter] // nil while the node is an observer
+	voterOptions VoterOptions
+	stores       *switchStore // nil unless the voter is a removableVoter
+}
+
+// currentVoter returns nil while the node is an observer.
+func (r *controllerRole) currentVoter() Voter {
+	if voter := r.voter.Load(); voter != nil {
+		return *voter
+	}
+	return nil
 }
 
 // newControllerRole opens the controller listeners.
@@ -87,7 +99,7 @@ func (r *controllerRole) serveVoters(s *http.Server) {
 }
 
 // openStore opens this node's voter. It waits until enough voters run.
-func (r *controllerRole) openStore(ctx context.Context, o VoterOptions) (_ Voter, err error) {
+func (r *controllerRole) openStore(ctx context.Context, o VoterOptions) (Store, error) {
 	o.ElectionTimeout = electionTimeout(r.opts.Values)
 	// The store closes both servers.
 	o.Serve = r.serveVoters
@@ -97,8 +109,17 @@ func (r *controllerRole) openStore(ctx context.Context, o VoterOptions) (_ Voter
 			r.moved = append(r.moved, metadata.Voter{NodeID: v.NodeID, Host: v.Host, Port: v.Port})
 		}
 	}
-	r.voter, err = r.opts.OpenVoter(ctx, o)
-	return r.voter, err
+	voter, err := r.opts.OpenVoter(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	r.voterOptions = o
+	r.voter.Store(&voter)
+	if _, ok := voter.(removableVoter); !ok {
+		return voter, nil
+	}
+	r.stores = newSwitchStore()
+	return r.stores, r.stores.replace(voter, 0)
 }
 
 // recordAddress writes a new address of this controller to the metadata. It tries until ctx ends.

@@ -70,11 +70,11 @@ func (m *Member) clusterOptions() *controller.ClusterOptions {
 	o := &controller.ClusterOptions{
 		SessionTimeout:  settings.SessionTimeout(v),
 		UncleanElection: config.UncleanLeaderElectionEnable.Of(v),
-		Leader:          func() int32 { return m.activeController(m.role != nil) },
+		Leader:          func() int32 { return m.activeController(m.votes()) },
 	}
 	if m.role != nil {
 		o.Dial = m.dialers.brokers.Dead
-		o.VoterProgress = m.role.voter.VoterProgress
+		o.VoterProgress = m.voterProgress
 	}
 	for _, voter := range v.Voters() {
 		o.Voters = append(o.Voters, metadata.Voter{NodeID: voter.NodeID, Host: voter.Host, Port: voter.Port})
@@ -83,6 +83,16 @@ func (m *Member) clusterOptions() *controller.ClusterOptions {
 		o.Rebalance = time.Duration(config.LeaderImbalanceCheckIntervalSeconds.Of(v)) * time.Second
 	}
 	return o
+}
+
+func (m *Member) votes() bool { return m.role != nil && m.role.currentVoter() != nil }
+
+// voterProgress is controller.ClusterOptions.VoterProgress.
+func (m *Member) voterProgress(ctx context.Context) map[int32]int64 {
+	if voter := m.role.currentVoter(); voter != nil {
+		return voter.VoterProgress(ctx)
+	}
+	return map[int32]int64{m.controller.Leader(): 0} // stands for the progress that the caller has just read
 }
 
 // StartController implements Node.
@@ -108,10 +118,10 @@ func (m *Member) Connect(deps *api.Deps, brokers *peer.Brokers) {
 		deps.CheckNode = func(listener string, who api.Identity, host string) error {
 			return checkClient(m.opts.Values, m.listeners, listener, m.controller.Image(), who, host)
 		}
-		deps.Voters = voterChanges{m.controller, m.role.voter}
-	} else {
-		deps.AskController = m.askController
+		deps.Voters = voterChanges{id: m.id, controller: m.controller, voter: m.role.currentVoter, ask: m.askVoter}
+		deps.Observer = func() bool { return !m.votes() }
 	}
+	deps.AskController = m.askController
 	deps.Recent = m.controller.Sync
 	deps.AskTxnCoordinator, deps.AskLeader = brokers.AskTxnCoordinator, brokers.AskLeader
 	deps.BrokenLinks = m.brokenLinks
@@ -124,6 +134,10 @@ func (m *Member) askController(ctx context.Context, in kmsg.Request) (kmsg.Respo
 	if id < 0 {
 		return nil, member.ErrNoController
 	}
+	return m.askVoter(ctx, id, in)
+}
+
+func (m *Member) askVoter(ctx context.Context, id int32, in kmsg.Request) (kmsg.Response, error) {
 	p := m.Peers().Controller(id)
 	defer p.Close()
 	out, err := p.Do(ctx, in, 0)
@@ -132,7 +146,6 @@ func (m *Member) askController(ctx context.Context, in kmsg.Request) (kmsg.Respo
 
 // Control replaces Join and Admit on a node that is only a controller. It returns the address of the controller listener.
 func (m *Member) Control(ctx context.Context, s *server.Server) (net.Addr, error) {
-	m.working.Go(func() { followVoters(m.ctx, m.controller, m.store, m.opts.Logger) })
 	if err := m.controller.Announce(ctx); err != nil {
 		return nil, err
 	}
@@ -146,7 +159,7 @@ func (m *Member) beginRole(s *server.Server) {
 	for _, l := range m.role.listeners {
 		l.ServeBrokers(s)
 	}
-	m.working.Go(func() { lead(m.ctx, m.role.voter, m.controller, m.moves()) })
+	m.working.Go(func() { m.runRole(m.ctx) })
 	m.working.Go(func() { m.role.recordAddress(m.ctx, m.controller) })
 }
 
@@ -154,9 +167,10 @@ func (m *Member) beginRole(s *server.Server) {
 func (m *Member) Join(ctx context.Context, b Broker) error {
 	m.set = b.Set
 	m.working.Go(func() { m.examine(b, m.Alone) })
-	m.working.Go(func() { followVoters(m.ctx, m.controller, m.store, m.opts.Logger) })
 	if m.role != nil {
 		m.beginRole(b.Server)
+	} else {
+		m.working.Go(func() { m.followVoters(m.ctx) })
 	}
 	return m.register(ctx, b)
 }

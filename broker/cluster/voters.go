@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/config"
 	"blumfeld/broker/network"
@@ -20,17 +20,17 @@ import (
 
 // followVoters passes the list of controllers to the metadata store each time that a request has changed it. It returns when
 // ctx ends.
-func followVoters(ctx context.Context, c *controller.Controller, s Store, logger *slog.Logger) {
+func (m *Member) followVoters(ctx context.Context) {
 	known := int64(0)
 	for {
-		changed := c.Changed()
-		if voters, revision := c.Image().Voters(); revision > known {
+		changed := m.controller.Changed()
+		if voters, revision := m.controller.Image().Voters(); revision > known {
 			addresses := make(map[int32]string)
 			for _, v := range voters {
 				addresses[v.NodeID] = peer.Address(v.Host, v.Port)
 			}
-			if err := s.SetVoters(addresses, revision); err != nil {
-				logger.Error("this node cannot save the new list of controllers", "err", err)
+			if err := m.store.SetVoters(addresses, revision); err != nil {
+				m.opts.Logger.Error("this node cannot save the new list of controllers", "err", err)
 			}
 			known = revision
 		}
@@ -57,8 +57,13 @@ func (s *seat) accept(quorum uint64) error {
 // voterChanges implements api.VoterChanges.
 type voterChanges struct {
 	controller *controller.Controller
-	voter      Voter
+	id         int32
+	voter      func() Voter // returns nil while this node is an observer
+	ask        func(ctx context.Context, voter int32, in kmsg.Request) (kmsg.Response, error)
 }
+
+// errObserver is for a request that has raced with the removal of this node. The client's retry is forwarded.
+var errObserver = &controller.Error{Code: kerr.RequestTimedOut, Message: "This controller is no longer a voter"}
 
 // AddVoter implements api.VoterChanges. It first asks the process at the address of the new controller for its node id. So
 // AddVoter notices a wrong address before the list changes. This means that the new controller must already run.
@@ -66,6 +71,10 @@ type voterChanges struct {
 // AddVoter also refuses an address that a node would refuse in its configuration. When a controller restarts, it checks the
 // addresses in the list of controllers by the same rules. With a wrong address in the list, it could not start.
 func (r voterChanges) AddVoter(ctx context.Context, v metadata.Voter) error {
+	voter := r.voter()
+	if voter == nil {
+		return errObserver
+	}
 	known := slices.ContainsFunc(r.controller.Voters(), func(old metadata.Voter) bool { return old.NodeID == v.NodeID })
 	// If the list already has the node id, the address is not checked: controller.AddVoter refuses the request anyway.
 	if !known {
@@ -79,7 +88,7 @@ func (r voterChanges) AddVoter(ctx context.Context, v metadata.Voter) error {
 			}
 		}
 		address := peer.Address(v.Host, v.Port)
-		switch id, err := r.voter.NodeAt(ctx, address); {
+		switch id, err := voter.NodeAt(ctx, address); {
 		case err != nil:
 			return &controller.Error{Code: kerr.RequestTimedOut, Message: fmt.Sprintf("New voter %d is not ready to receive requests at %s: %v", v.NodeID, address, err)}
 		case id != v.NodeID:
@@ -94,7 +103,14 @@ func (r voterChanges) RemoveVoter(ctx context.Context, id int32, directory [16]b
 	if err := r.controller.CheckRemoval(id, directory); err != nil {
 		return err
 	}
-	reason, err := r.voter.RemoveVoter(ctx, id)
+	voter := r.voter()
+	if voter == nil {
+		return errObserver
+	}
+	if id == r.id {
+		return r.removeSelf(ctx, voter, directory)
+	}
+	reason, err := voter.RemoveVoter(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -102,4 +118,28 @@ func (r voterChanges) RemoveVoter(ctx context.Context, id int32, directory [16]b
 		return &controller.Error{Code: kerr.InvalidRequest, Message: "Cannot remove the voter: " + reason}
 	}
 	return r.controller.RemoveVoter(ctx, id, directory)
+}
+
+// removeSelf forwards the removal of this node, because a removed member can neither confirm it nor change the list.
+// It chooses the voter with the longest log, which takes over if this node is the active controller.
+func (r voterChanges) removeSelf(ctx context.Context, voter Voter, directory [16]byte) error {
+	other, longest := int32(-1), int64(-1)
+	for id, committed := range voter.VoterProgress(ctx) {
+		if id != r.id && committed > longest {
+			other, longest = id, committed
+		}
+	}
+	if other < 0 {
+		return &controller.Error{Code: kerr.InvalidRequest, Message: "Cannot remove the voter: no other one is running"}
+	}
+	response, err := r.ask(ctx, other, &kmsg.RemoveRaftVoterRequest{VoterID: r.id, VoterDirectoryID: directory})
+	if err != nil {
+		message := fmt.Sprintf("Controller %d does not respond: %v", other, err)
+		return &controller.Error{Code: kerr.RequestTimedOut, Message: message}
+	}
+	out := response.(*kmsg.RemoveRaftVoterResponse)
+	if out.ErrorCode == 0 || out.ErrorMessage == nil {
+		return kerr.ErrorForCode(out.ErrorCode)
+	}
+	return &controller.Error{Code: kerr.TypedErrorForCode(out.ErrorCode), Message: *out.ErrorMessage}
 }

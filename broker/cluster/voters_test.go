@@ -20,6 +20,10 @@ func (unconnected) NodeAt(context.Context, string) (int32, error) {
 	return 0, errors.New("no connection")
 }
 
+func unconnectedChanges(c *controller.Controller) voterChanges {
+	return voterChanges{controller: c, voter: func() Voter { return unconnected{} }}
+}
+
 // TestAddVoterRefused adds controllers that the cluster can never use. With the address 0.0.0.0 in the list, the controllers could not restart.
 func TestAddVoterRefused(t *testing.T) {
 	for host, want := range map[string]*kerr.Error{
@@ -28,7 +32,7 @@ func TestAddVoterRefused(t *testing.T) {
 		"c":       kerr.RequestTimedOut, // a valid address, but nobody answers there
 	} {
 		c := controller.New(store.NewMem(), controller.Options{NodeID: 1, Cluster: &controller.ClusterOptions{}})
-		r := voterChanges{c, unconnected{}}
+		r := unconnectedChanges(c)
 		if err := r.AddVoter(t.Context(), metadata.Voter{NodeID: 4, Host: host, Port: 9093}); !errors.Is(err, want) {
 			t.Errorf("a controller at %q is added with the error %v, want %v", host, err, want)
 		}
@@ -38,7 +42,7 @@ func TestAddVoterRefused(t *testing.T) {
 func TestAddVoterBesideLoopback(t *testing.T) {
 	for host, want := range map[string]*kerr.Error{"host2": kerr.InvalidRequest, "127.0.0.1": kerr.RequestTimedOut} {
 		only := &controller.ClusterOptions{Voters: []metadata.Voter{{NodeID: 1, Host: "localhost", Port: 9093}}}
-		r := voterChanges{controller.New(store.NewMem(), controller.Options{NodeID: 1, Cluster: only}), unconnected{}}
+		r := unconnectedChanges(controller.New(store.NewMem(), controller.Options{NodeID: 1, Cluster: only}))
 		if err := r.AddVoter(t.Context(), metadata.Voter{NodeID: 2, Host: host, Port: 9094}); !errors.Is(err, want) {
 			t.Errorf("a controller at %q is added with the error %v, want %v", host, err, want)
 		}

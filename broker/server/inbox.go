@@ -12,11 +12,17 @@ type Inbox struct {
 	conns  chan net.Conn
 	closed chan struct{}
 	once   sync.Once
+	parent <-chan struct{} // `closed` of the Inbox of which this one is a view, or nil
 }
 
 // NewInbox returns an Inbox that claims to have this address.
 func NewInbox(addr net.Addr) *Inbox {
 	return &Inbox{addr: addr, conns: make(chan net.Conn), closed: make(chan struct{})}
+}
+
+// view returns a listener for the same connections. Its Close leaves h open for the next server.
+func (h *Inbox) view() net.Listener {
+	return &Inbox{addr: h.addr, conns: h.conns, closed: make(chan struct{}), parent: h.closed}
 }
 
 // acceptTimeout is how long a connection waits for Accept. While a cluster forms, Accept is not called yet, and the other nodes
@@ -42,6 +48,8 @@ func (h *Inbox) Accept() (net.Conn, error) {
 	case nc := <-h.conns:
 		return nc, nil
 	case <-h.closed:
+		return nil, net.ErrClosed
+	case <-h.parent:
 		return nil, net.ErrClosed
 	}
 }

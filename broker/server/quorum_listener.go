@@ -81,11 +81,11 @@ func (q *QuorumListener) begin(l *Listener, guard *QuorumGuard, logger *slog.Log
 	return q
 }
 
-// Voters returns the listener that gets the connections of other voters, and other HTTP requests.
-func (q *QuorumListener) Voters() net.Listener { return q.voters }
+// Voters returns a new listener that gets the connections of other voters, and other HTTP requests.
+func (q *QuorumListener) Voters() net.Listener { return q.voters.view() }
 
-// Nodes returns the listener that gets the connections to the metadata store from nodes without a voter.
-func (q *QuorumListener) Nodes() net.Listener { return q.nodes }
+// Nodes returns a new listener that gets the connections to the metadata store from nodes without a voter.
+func (q *QuorumListener) Nodes() net.Listener { return q.nodes.view() }
 
 // Brokers returns the listener that gets the connections with Kafka's protocol.
 func (q *QuorumListener) Brokers() net.Listener { return q.brokers }

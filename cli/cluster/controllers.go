@@ -118,7 +118,9 @@ func addControllerCommand(c *call.Call) *cobra.Command {
 
 func removeControllerCommand(c *call.Call) *cobra.Command {
 	return c.Asks(&cobra.Command{
-		Use: "remove ID", Short: "Remove a controller that has stopped", Args: cobra.ExactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+		Use: "remove ID", Short: "Remove a controller from the quorum", Args: cobra.ExactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+		Long: "Remove a controller from the quorum. If it runs, it continues as an observer, and its broker keeps working.\n" +
+			"Before its next start, add it again or take controller out of its process.roles.",
 		Example: "  blumfeld cluster controllers remove 3",
 		RunE: run(c, func(ctx context.Context, a *admin.Client, args []string) error {
 			id, err := nodeID(args[0])

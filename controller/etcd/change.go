@@ -54,7 +54,7 @@ func (s *Store) NodeAt(ctx context.Context, address string) (id int32, err error
 
 // RemoveVoter removes the raft member of a voter, if it has one. If RemoveVoter refuses to remove the voter, it returns the reason. It refuses
 // if at most half of the other members with a vote run. Otherwise the cluster could not commit anything after the removal. Without
-// Options.Managed it also refuses if the voter still runs, because the removal would end its process.
+// Options.Managed it also refuses a running voter whose process would end: see AllowRemoval.
 func (s *Store) RemoveVoter(ctx context.Context, id int32) (reason string, err error) {
 	ctx, leave, err := s.life.Begin(ctx)
 	if err != nil {
@@ -62,6 +62,9 @@ func (s *Store) RemoveVoter(ctx context.Context, id int32) (reason string, err e
 	}
 	defer leave()
 	if reason := s.checkRemoval(ctx, id); reason != "" {
+		return reason, ctx.Err()
+	}
+	if reason := s.announceRemoval(ctx, id); reason != "" {
 		return reason, ctx.Err()
 	}
 	if s.Leader() == id { // saves the election timeout
@@ -91,17 +94,8 @@ func (s *Store) RemoveVoter(ctx context.Context, id int32) (reason string, err e
 
 // checkRemoval returns the reason why RemoveVoter must refuse, or "".
 func (s *Store) checkRemoval(ctx context.Context, id int32) (reason string) {
-	running := fmt.Sprintf("controller %d is running: stop it before it is removed", id)
-	switch {
-	case id == s.opts.NodeID && s.opts.Managed:
+	if id == s.opts.NodeID {
 		return fmt.Sprintf("voter %d cannot remove itself", id)
-	case id == s.opts.NodeID:
-		return running
-	case !s.opts.Managed:
-		// Another node can have taken over the address.
-		if a, err := s.peers.ask(ctx, voterOf(s.peers.voters(), id)); err == nil && a.NodeID == id {
-			return running
-		}
 	}
 	recent, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()

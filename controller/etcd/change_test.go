@@ -61,7 +61,7 @@ func TestVoterReplaced(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
 	if reason, err := c.store(1).RemoveVoter(t.Context(), 3); err != nil || !strings.Contains(reason, "controller 3 is running") {
-		t.Errorf("the removal of a running voter is refused with %q, error %v", reason, err)
+		t.Errorf("without AllowRemoval, the removal of a running voter is refused with %q, error %v", reason, err)
 	}
 	c.kill(3)
 	c.remove(3)

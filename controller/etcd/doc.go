@@ -30,7 +30,8 @@
 //
 // A request can change the list of voters while the cluster runs. The caller writes the new list to its metadata, and passes it to
 // SetVoters on every voter. The list only says which nodes may join. A new voter joins like a voter with a new disk. RemoveVoter
-// removes the raft member of a dead voter. Each disk remembers the newest list, with its revision.
+// removes the raft member of a voter; see observer.go for one that runs.
+// Each disk remembers the newest list, with its revision.
 //
 // The function nextStep chooses one of the three ways in which a disk gets its member. For this it needs the answers of the
 // voters. If a disk already belongs to a cluster, nextStep is not needed: the voter continues with the member of this disk.
@@ -54,7 +55,7 @@
 //
 //   - An empty disk never creates a cluster, and only the list says where the voters are.
 //   - Open does not wait for the vote. The leader gives it later: see promote.
-//   - A running voter can be removed. Its process continues, and its files are deleted: see awaitRemoval.
+//   - The process of a removed voter always continues, and its files are deleted: see awaitRemoval.
 //
 // # Old copies
 //

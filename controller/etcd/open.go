@@ -66,6 +66,8 @@ type Store struct {
 	removed  chan struct{}
 	replaced atomic.Bool // see watchSuccessor
 	closed   sync.Once
+
+	removable, leaving atomic.Bool // see AllowRemoval and announceRemoval
 }
 
 // setSegmentSize sets etcd's size of log segments, which is a package variable.
@@ -431,7 +433,7 @@ func (s *Store) Close() (err error) {
 		case <-s.removed:
 			if s.replaced.Load() {
 				err = retireMember(s.opts.Dir)
-			} else {
+			} else if s.opts.Managed { // with an empty disk, a configured voter could create a new cluster
 				err = deleteMember(s.opts.Dir)
 			}
 		default:

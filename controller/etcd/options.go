@@ -55,7 +55,8 @@ type Options struct {
 	// NoVote is told whether this member, while it waits for its first leader, lacks a vote. It can be nil.
 	NoVote func(bool)
 
-	// Open calls ServePeers once, before it waits for the other voters. ServePeers must call s.Serve in a new goroutine. The
+	// Open calls ServePeers once, before it waits for the other voters; ServeNodeID calls it again.
+	// ServePeers must call s.Serve in a new goroutine. The
 	// argument of s.Serve is a listener for the connections of the other voters, which connect to the address that Voters
 	// lists for this node. The Store closes s. A single voter does not use ServePeers.
 	ServePeers func(s *http.Server)

@@ -32,6 +32,7 @@ const (
 	idPath      = "/voter/id"       // GET returns an `answer` too; this path also works before the voter has learned the list of voters
 	joinPath    = "/voter/join"     // POST with a joinRequest makes a new member of a running cluster, and returns its origin
 	movedPath   = "/voter/moved"    // POST with a Voter says where this voter is now
+	leavePath   = "/voter/leave"    // POST announces that a request is about to remove the voter
 	removedPath = "/voter/removed/" // GET with the id of a member returns whether the cluster has removed it
 )
 

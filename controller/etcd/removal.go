@@ -17,8 +17,8 @@ import (
 	"blumfeld/internal/lib/atomicfile"
 )
 
-// Removed returns a channel that is closed when the cluster has removed a managed voter. Then all calls fail with store.ErrClosed, and
-// all watches end. The caller must still call Close.
+// Removed returns a channel that is closed when the cluster has removed this voter and its process continues.
+// Then all calls fail with store.ErrClosed, and all watches end. The caller must still call Close.
 func (s *Store) Removed() <-chan struct{} { return s.removed }
 
 // awaitRemoval waits until the server stops. It stops by itself only after its removal. etcd closes the database when awaitRemoval has
@@ -28,7 +28,7 @@ func (s *Store) awaitRemoval() {
 	if s.life.Err() != nil {
 		return
 	}
-	if s.opts.Managed {
+	if s.survivesRemoval() {
 		s.closing.Store(true)
 		close(s.removed)
 	} else if s.fatal.isOpen() {

@@ -28,6 +28,7 @@ func (m *running) routes() http.Handler {
 	}
 	mux.Handle("GET "+membersPath, limitBody(0, m.serveMembers))
 	mux.Handle("GET "+removedPath+"{member}", limitBody(0, m.serveRemoved))
+	mux.Handle("POST "+leavePath, limitBody(maxMessage, m.serveLeave))
 	mux.Handle("POST "+joinPath, limitBody(maxMessage, m.serveJoin))
 	mux.Handle("POST "+rafthttp.RaftPrefix, limitBody(maxRaftMessage, m.serveEtcd))
 	mux.HandleFunc("POST "+rafthttp.RaftSnapshotPrefix, func(w http.ResponseWriter, r *http.Request) {

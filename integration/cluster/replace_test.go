@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -49,9 +50,6 @@ func replaceController(t *testing.T, c *nodes) {
 		}
 	}
 	to := c.Broker(0) // if this node is only a broker, it forwards the requests to the active controller
-	if err := c.decided(func() error { return removeVoter(to, dead+1) }); err != kerr.InvalidRequest {
-		t.Errorf("the removal of a running controller returns the error %v, want %v", err, kerr.InvalidRequest)
-	}
 	if err := c.decided(func() error { return removeVoter(to, 99) }); err != kerr.VoterNotFound {
 		t.Errorf("the removal of an unknown controller returns the error %v, want %v", err, kerr.VoterNotFound)
 	}
@@ -93,6 +91,78 @@ func replaceController(t *testing.T, c *nodes) {
 	c.StartWriters(cl, 1).Stop()
 	c.returnRemoved(dead, c.controllerClient(controllers[0]))
 	c.AwaitInSync(cl, topic)
+}
+
+// TestRunningControllerRemoved removes each controller and adds it again, while clients write and no process restarts.
+// The first one is the active controller, and gets the requests itself. In the end only new members have a vote.
+func TestRunningControllerRemoved(t *testing.T) {
+	t.Parallel()
+	t.Run("both roles", func(t *testing.T) { removeRunningControllers(t, newNodes(t)) })
+	t.Run("one role", func(t *testing.T) { removeRunningControllers(t, newNodesWithControllers(t)) })
+}
+
+func removeRunningControllers(t *testing.T, c *nodes) {
+	c.StartAll()
+	cl := c.Producer()
+	c.CreateTopic(cl, topic, 1)
+	c.AwaitInSync(cl, topic)
+	w := c.StartWriters(cl, 1)
+	first, active := len(c.options)-3, c.ActiveController()
+	to := c.controllerClient(active)
+	for turn := range 3 {
+		i := first + (active+turn)%3
+		c.removeRunning(to, i)
+		c.awaitVoters(c.controllerClient(i), 2)
+		name := fmt.Sprint("without-", i+1)
+		c.CreateTopic(cl, name, 1)
+		c.AwaitInSync(cl, name) // a broker in the observer's process still follows the metadata
+		c.addWhenReady(to, i)
+		wait.Until(t, "it votes", func() bool { return strings.Contains(c.brokers[i].Stderr(), "is a voter again") })
+		c.awaitVoters(c.controllerClient(i), 3)
+		to = c.Broker(0)
+	}
+	w.Stop()
+
+	// An observer that restarts waits until it is added.
+	c.removeRunning(to, first+2)
+	c.awaitVoters(c.controllerClient(first+2), 2)
+	c.Kill(first + 2)
+	var starting sync.WaitGroup
+	starting.Go(func() { c.Start(first + 2) })
+	c.addWhenReady(to, first+2)
+	starting.Wait()
+	c.awaitVoters(to, 3)
+}
+
+// removeRunning repeats the request, which is refused during an election.
+func (c *nodes) removeRunning(to *kgo.Broker, i int) {
+	c.T.Helper()
+	wait.For(c.T, func() error {
+		if err := removeVoter(to, i+1); err != kerr.VoterNotFound { // a request that timed out can have succeeded
+			return err
+		}
+		return nil
+	})
+}
+
+// awaitVoters waits until a node describes a quorum of n voters, all of which respond.
+func (c *nodes) awaitVoters(from *kgo.Broker, n int) {
+	c.T.Helper()
+	req := &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{
+		{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}},
+	}}
+	missing := func(v kmsg.DescribeQuorumResponseTopicPartitionReplicaState) bool { return v.LogEndOffset < 0 }
+	wait.For(c.T, func() error {
+		resp, err := req.RequestWith(c.T.Context(), from)
+		if err != nil {
+			return err
+		}
+		voters := resp.Topics[0].Partitions[0].CurrentVoters
+		if len(voters) != n || slices.ContainsFunc(voters, missing) {
+			return fmt.Errorf("the voters are %+v, want %d", voters, n)
+		}
+		return nil
+	})
 }
 
 // returnRemoved starts a removed controller with its old disk. If the node is a broker too, it returns as a broker. Otherwise it sets its
