@@ -198,11 +198,11 @@ func (o oldest) clients(t *testing.T) {
 	}
 }
 
-// collidingProducers begins with the released Blumfeld, which counts producer ids from 0, like Kafka. If its producers kept their ids, their
+// collidingProducers begins with a Blumfeld of format 4, which counts producer ids from 0, like Kafka. If its producers kept their ids, their
 // first records in the moved topic would look like repetitions, and be acknowledged but dropped.
 func (o oldest) collidingProducers(t *testing.T) {
-	released := regexp.MustCompile(`(?m)^format-4 (.*)`).FindStringSubmatch(output(t, "compat/promises/install"))[1]
-	nodes, here := o.startSingle(t, filepath.Join(released, "blumfeld"))
+	old := regexp.MustCompile(`(?m)^format-4 (.*)`).FindStringSubmatch(output(t, "compat/promises/install"))[1]
+	nodes, here := o.startSingle(t, filepath.Join(old, "blumfeld"))
 	here.create(t, "own", partitions)
 	apps := o.hosts.start(here.entry, newFleet("own", producer, transactor))
 	defer apps.stop(t)

@@ -7,14 +7,18 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"blumfeld/integration/process"
 	"blumfeld/integration/wait"
@@ -58,12 +62,9 @@ func commands(t *testing.T, v version) facts {
 	return f
 }
 
-// reference returns a generated page. Up to format 5, the manual has no folders.
+// reference returns a generated page.
 func reference(t *testing.T, v version, page string) string {
-	if _, err := os.Stat(filepath.Join(v.source, "docs", "reference")); err == nil {
-		page = "reference/" + page
-	}
-	return readFile(t, v.source, "docs/"+page)
+	return readFile(t, v.source, "docs/reference", page)
 }
 
 // listedCommands has the commands in a part of the generated page docs/reference/commands.md.
@@ -174,6 +175,7 @@ const (
 		0 cluster config unset log.cleaner.threads --yes
 		0 cluster controllers
 		0 cluster strays
+		0 cluster strays read 1 STRAY
 		0 cluster strays delete 1 --yes
 		0 cluster dirs
 		0 cluster dirs orders
@@ -206,6 +208,13 @@ const (
 		0 reset keep-users
 		0 reset
 		4 topic describe orders`
+	// clientScript runs after the client shop has pushed its metrics.
+	clientScript = `0 client subscribe brief --match client_id=other --metrics none
+		0 client subscriptions
+		0 client list
+		0 client describe shop
+		4 client describe unknown
+		0 client unsubscribe brief`
 	// profileScript has neither exit codes nor --json. Only the released program runs it.
 	profileScript = `profile add prod -b one.example:9092 --user ann
 		profile add brief -b two.example:9092
@@ -247,8 +256,9 @@ func (n *nodes) play(f facts, script string, words ...string) {
 // commandJSON has the form of the output of the commands that need only one node.
 func commandJSON(t *testing.T, d *data) facts {
 	withJSON, _, _ := strings.Cut(reference(t, commits["released"], "commands.md"), "## Commands for one node")
+	const scripts = nodeScript + mirrorScript + faultScript + clientScript + clusterScript + withoutNode4
 	for command := range listedCommands(withJSON) {
-		if !strings.Contains(nodeScript+mirrorScript+faultScript+clusterScript+withoutNode4, " "+command) && !strings.Contains(profileScript, command) {
+		if !strings.Contains(scripts, " "+command) && !strings.Contains(profileScript, command) {
 			t.Errorf("no script has the command %q", command)
 		}
 	}
@@ -258,7 +268,28 @@ func commandJSON(t *testing.T, d *data) facts {
 		t.Errorf("cluster status prints nothing: %v", err)
 	}
 	f.addJSON(t, "cluster status", status)
-	d.play(f, nodeScript)
+	const stray, segment = "payments-0.5f1c-stray", "00000000000000000000.log"
+	dir := d.Options[0].Dir
+	check(t, os.Mkdir(filepath.Join(dir, stray), 0o700))
+	check(t, os.WriteFile(filepath.Join(dir, stray, segment), []byte(readFile(t, dir, "payments-0", segment)), 0o600))
+	d.play(f, nodeScript, "STRAY", stray)
+	return f
+}
+
+// clientJSON has the form of the output of the commands for client metrics.
+func clientJSON(t *testing.T, v version) facts {
+	n := startNodes(t, singleNode(t, v.binary))
+	n.run("", "topic create orders")
+	n.run("", "client subscribe --metrics shop. --interval 1s")
+	lag := kgo.Metric{Name: "shop.lag", Type: kgo.MetricTypeGauge, ValueInt: 3, Attrs: map[string]any{"topic": "orders"}}
+	n.client(kgo.ClientID("shop"), kgo.ConsumeTopics("orders"),
+		kgo.UserMetricsFn(func() iter.Seq[kgo.Metric] { return slices.Values([]kgo.Metric{lag}) }))
+	wait.Until(t, "the first push", func() bool {
+		out, _ := n.command(limited(t), v.binary, 0, "", "client describe shop")
+		return strings.Contains(out, lag.Name)
+	})
+	f := facts{}
+	n.play(f, clientScript)
 	return f
 }
 

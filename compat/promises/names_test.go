@@ -71,7 +71,7 @@ func exportedNames(of, now packages) facts {
 	return f
 }
 
-// internalTypes returns the types of the internal packages that these packages import, by today's names.
+// internalTypes returns the types of the internal packages that these packages import, by their full names.
 func (of packages) internalTypes() map[string]types.Type {
 	all := map[string]types.Type{}
 	for _, p := range of {
@@ -79,7 +79,7 @@ func (of packages) internalTypes() map[string]types.Type {
 			if path := imported.Path(); strings.HasPrefix(path, "blumfeld/") && strings.Contains(path, "/internal/") {
 				for _, name := range imported.Scope().Names() {
 					if t, ok := imported.Scope().Lookup(name).(*types.TypeName); ok && t.Exported() {
-						all[movedTo(path, name)] = t.Type()
+						all[path+"."+name] = t.Type()
 					}
 				}
 			}
@@ -122,7 +122,7 @@ func (now packages) text(t types.Type) string {
 				object = moved.Obj()
 			}
 		}
-		return movedTo(object.Pkg().Path(), object.Name()) + list("[%s]", t.TypeArgs().Types(), now.text)
+		return object.Pkg().Path() + "." + object.Name() + list("[%s]", t.TypeArgs().Types(), now.text)
 	case *types.Pointer:
 		return "*" + now.text(t.Elem())
 	case *types.Slice:

@@ -24,7 +24,7 @@ func TestPrograms(t *testing.T) {
 	for name, describe := range map[string]func(*testing.T, version) facts{
 		"commands and flags": commands, "names of variables and JSON fields": namesInSource, "declared metrics": declaredMetrics,
 		"chart values": chartValues, "container variables": containerVariables, "test packages": testPackages,
-		"JSON of faults and resets": faultJSON,
+		"JSON of faults and resets": faultJSON, "JSON of client metrics": clientJSON,
 	} {
 		t.Run(name, func(t *testing.T) { check(t, describe(t, released).keptIn(describe(t, today))) })
 	}

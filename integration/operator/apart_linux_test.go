@@ -143,8 +143,8 @@ func releasedBinary(t *testing.T, setup Setup) string {
 	switch {
 	case !setup.Released:
 		return ""
-	case setup.Format4:
-		name = "format-4"
+	case setup.Format != 0:
+		name = fmt.Sprint("format-", setup.Format)
 	case *released != "":
 		return *released
 	}

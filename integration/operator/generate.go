@@ -29,7 +29,9 @@ type plan struct {
 func Generate(seed uint64, tiered bool) Script {
 	r := rand.New(rand.NewPCG(seed, 0))
 	setup := Setup{Nodes: []int{1, 2, 3, 3, 3, 4, 4, 5}[r.IntN(8)], Released: r.IntN(6) == 0, Tiered: tiered}
-	setup.Format4 = setup.Released && seed%3 == 0
+	if setup.Released {
+		setup.Format = []int{4, 5, 0}[seed%3]
+	}
 	setup.Static = setup.Nodes >= staticVoters && r.IntN(3) == 0
 	setup.Secure = !setup.Static && r.IntN(4) == 0
 	p, s := newPlan(setup, r), Script{Setup: setup}

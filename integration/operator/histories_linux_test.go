@@ -65,7 +65,7 @@ func TestFindsReleasedFaults(t *testing.T) {
 				}
 				tries++ // the cluster chooses the places of the replicas
 				old := h
-				old.script.Setup.Released, old.script.Setup.Format4 = true, true
+				old.script.Setup.Released, old.script.Setup.Format = true, 4
 				program := releasedBinary(t, old.script.Setup)
 				o := old.run(t, program, program)
 				o.discard()

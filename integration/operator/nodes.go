@@ -177,7 +177,9 @@ func (w *world) options(n *node) process.Options {
 	return o
 }
 
-func (w *world) hasFormat4(n *node) bool { return w.script.Setup.Format4 && n.binary == w.Released }
+func (w *world) hasFormat4(n *node) bool {
+	return w.script.Setup.Format == 4 && n.binary == w.Released
+}
 
 // launch starts the process of a stopped node.
 func (w *world) launch(n *node, more ...string) {

@@ -22,7 +22,7 @@ type Setup struct {
 	Static   bool // from properties, with the nodes 1 to 3 as controllers; otherwise node 1 begins alone
 	Secure   bool
 	Released bool // the nodes begin with a released version
-	Format4  bool // it is the last one of format 4, which has no faults and no tier
+	Format   int  // unless 0, it is the last version of this earlier format. Format 4 has no faults and no tier
 	Tiered   bool // the nodes share a bucket, and some topics use it
 }
 
@@ -46,8 +46,8 @@ func (s Setup) String() string {
 	if s.Secure {
 		text += " secure"
 	}
-	if s.Format4 {
-		text += " format-4"
+	if s.Format != 0 {
+		text += fmt.Sprint(" format-", s.Format)
 	} else if s.Released {
 		text += " released"
 	}
@@ -127,14 +127,21 @@ func Parse(text string) (s Script, err error) {
 }
 
 func parseSetup(words []string) (Setup, error) {
-	const form = `setup ((single 1|joined [2-5])( secure)?|properties [3-5])( released| format-4)?( tiered)?`
+	const form = `setup ((single 1|joined [2-5])( secure)?|properties [3-5])( released| format-[45])?( tiered)?`
 	if !regexp.MustCompile("^" + form + "$").MatchString(strings.Join(words, " ")) {
 		return Setup{}, errors.New("want " + form)
 	}
 	nodes, err := strconv.Atoi(words[2])
 	has := func(word string) bool { return slices.Contains(words, word) }
-	return Setup{Nodes: nodes, Static: has("properties"), Secure: has("secure"), Released: has("released") || has("format-4"), Format4: has("format-4"),
-		Tiered: has("tiered")}, err
+	s := Setup{Nodes: nodes, Static: has("properties"), Secure: has("secure"), Tiered: has("tiered")}
+	switch {
+	case has("format-4"):
+		s.Format = 4
+	case has("format-5"):
+		s.Format = 5
+	}
+	s.Released = has("released") || s.Format != 0
+	return s, err
 }
 
 func parseStep(words []string) (Step, error) {
