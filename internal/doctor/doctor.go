@@ -108,6 +108,7 @@ func Judge(f Facts, cluster status.Findings) Diagnosis {
 	j.habits()
 	j.complaints()
 	j.hotPartitions()
+	j.missingCleanupPolicies()
 	j.Well = len(j.Problems)+len(j.Cluster) == 0
 	return j.Diagnosis
 }

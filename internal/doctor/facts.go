@@ -62,6 +62,7 @@ type Log struct {
 	Start, Stable, End int64       `json:",omitempty"`
 	Written            int64       `json:",omitempty"` // End without the markers of transactions; 0 without Marks
 	Marks              []WriteTime `json:",omitempty"` // the oldest first
+	NoCleanup          bool        `json:",omitempty"` // it was promoted from a mirror, and cleanup.policy is empty
 }
 
 // WriteTime says when a record was written. All records after the last one came within WriteTimeEvery.

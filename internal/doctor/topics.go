@@ -178,3 +178,21 @@ func (j *judge) overtakenReaders() {
 		}
 	}
 }
+
+// missingCleanupPolicies gives only advice, because an empty policy is valid and can be intended.
+func (j *judge) missingCleanupPolicies() {
+	noCleanup := func(p *admin.Partition) bool { return j.logs[p.Place()].NoCleanup }
+	for _, t := range j.Topics {
+		if !slices.ContainsFunc(t.Partitions, noCleanup) {
+			continue
+		}
+		j.add(false, Client{}, Finding{
+			Kind: "no_cleanup_policy", Topic: t.Name,
+			Text: fmt.Sprintf("the topic %q has no cleanup policy, so it grows without limit", t.Name),
+			Evidence: "It was promoted from a mirror, and its cleanup.policy is empty. " +
+				"A mirror clears the policy when the source switches between compact and delete.",
+			Remedy: fmt.Sprintf("Choose delete or compact, and run: blumfeld topic alter %s cleanup.policy=POLICY",
+				operand(t.Name, "TOPIC")),
+		})
+	}
+}

@@ -11,6 +11,7 @@ import (
 
 	"blumfeld/broker/replica"
 	"blumfeld/controller/group"
+	"blumfeld/controller/metadata"
 	"blumfeld/internal/clientmetrics"
 	"blumfeld/internal/doctor"
 	"blumfeld/internal/grouphistory"
@@ -118,6 +119,8 @@ func (p Reporter) addLogs(r *doctor.Report, rights rpc.Rights) {
 		if t.Internal || !rights.May(acl.Describe, acl.Topic(t.Name)) {
 			continue
 		}
+		policy, overridden := t.Configs["cleanup.policy"]
+		emptyPolicy := overridden && policy == ""
 		for i := range t.Partitions {
 			if t.Partitions[i].Leader != r.Node {
 				continue
@@ -129,6 +132,7 @@ func (p Reporter) addLogs(r *doctor.Report, rights rpc.Rights) {
 			at := partition.Offsets()
 			times, written := partition.Trail().Marks()
 			l := doctor.Log{Partition: int32(i), Start: at.LogStart, Stable: at.LastStable, End: at.HighWatermark, Written: min(written, at.HighWatermark)}
+			l.NoCleanup = emptyPolicy && wasPromoted(&t.Partitions[i])
 			for _, m := range times {
 				l.Marks = append(l.Marks, doctor.WriteTime{At: time.UnixMilli(m.UnixMilli).Sub(r.Now), Offset: m.Offset})
 			}
@@ -136,6 +140,9 @@ func (p Reporter) addLogs(r *doctor.Report, rights rpc.Rights) {
 		}
 	}
 }
+
+// wasPromoted relies on History, which unlike Copy outlives the deletion of the mirror.
+func wasPromoted(p *metadata.PartitionState) bool { return p.History != 0 && !p.Copy.ReadOnly() }
 
 func (p Reporter) addGroups(r *doctor.Report, rights rpc.Rights) {
 	hidden := func(topic string) bool { return !rights.May(acl.Describe, acl.Topic(topic)) }
