@@ -75,8 +75,10 @@ func kafkaDirectory(t *testing.T, switchedOn ...string) (dir string, id [16]byte
 	if err := r.end(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.RemoveAll(filepath.Join(dir, kafkadir.MetadataFolder)); err != nil {
-		t.Fatal(err)
+	for _, ours := range []string{kafkadir.MetadataFolder, "broker.stamp"} {
+		if err := os.RemoveAll(filepath.Join(dir, ours)); err != nil {
+			t.Fatal(err)
+		}
 	}
 
 	record := func(kind byte, fields []byte) batch.Record {

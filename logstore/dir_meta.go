@@ -41,22 +41,29 @@ func (d *Dir) DirectoryID() [16]byte { return d.meta.Load().directoryID }
 // SetClusterID writes the cluster id to meta.properties if it has none yet. The error wraps ErrNotOurs if the directory
 // belongs to another cluster. Any other error takes the directory offline, unless it is temporary (see IsTransient). If the
 // directory is already offline, SetClusterID returns an error and writes nothing.
+//
+// It also adds the line that makes Apache Kafka refuse the directory. Kafka refuses one without a cluster id anyway.
 func (d *Dir) SetClusterID(id string) error {
 	if err := d.usable(); err != nil {
 		return err // if the directory failed while it was opened, d.meta is empty, and would replace the right contents of the file
 	}
 	d.metaMu.Lock()
 	defer d.metaMu.Unlock()
-	switch d.ClusterID() {
-	case id:
+	m := *d.meta.Load()
+	hasID := m.clusterID == id
+	if hasID && m.guarded {
 		return nil
-	case "":
-	default:
+	}
+	if !hasID && m.clusterID != "" {
 		return fmt.Errorf("%s has cluster.id %s, this broker has %s: %w", metaPropertiesFile, d.ClusterID(), id, ErrNotOurs)
 	}
-	m := *d.meta.Load()
-	m.clusterID = id
-	if err := vfs.WriteFileAtomic(d.fs, d.path, d.file(metaPropertiesFile), m.format()); err != nil {
+	m.clusterID, m.guarded = id, true
+	err := vfs.WriteFileAtomic(d.fs, d.path, d.file(metaPropertiesFile), m.format())
+	if hasID && IsTransient(err) { // an upgrade must also start on a full disk
+		d.logger.Warn("cannot protect the directory from Apache Kafka until the next start", "err", err)
+		return nil
+	}
+	if err != nil {
 		return d.failed(d.path, err)
 	}
 	d.meta.Store(&m)

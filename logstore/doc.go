@@ -20,7 +20,7 @@
 // read Kafka's directories. Integers are big-endian.
 //
 //	<dir>/.lock                              flock of the process that uses the directory
-//	<dir>/meta.properties                    node.id, cluster.id, directory.id, version=1
+//	<dir>/meta.properties                    node.id, cluster.id, directory.id, version=1; see also kafkaGuard
 //	<dir>/.kafka_cleanshutdown               written by Close, removed before the first change
 //	<dir>/log-manifest                       the record of each log; see internal/manifest, and migrate.go for older formats. Kafka has
 //	                                         no such file. The four files below are exports of it

@@ -60,7 +60,19 @@ type metaProperties struct {
 	clusterID   string // "" if not known yet
 	nodeID      int32
 	directoryID uuid // zero if there is none
+	guarded     bool // the file ends with kafkaGuard
 }
+
+// kafkaGuard makes Apache Kafka refuse the directory before it changes anything. Kafka would otherwise start with empty
+// metadata, and rename every partition as stray.
+//
+// Java ends a key at a colon and keeps the last value, so Kafka reads an invalid directory id, and quotes it in its
+// error. All versions of Blumfeld read the id only from "directory.id=", so a downgrade still works. An invalid version
+// would also stop Kafka before 3.7, but older Blumfeld containers would then not find their node id.
+const kafkaGuard = "# The next line stops Apache Kafka, which cannot use this directory: docs/guides/back-to-kafka.md\n" +
+	kafkaGuardKey + "=Blumfeld, keep out of this directory\n"
+
+const kafkaGuardKey = "directory.id: owner"
 
 func (m metaProperties) format() []byte {
 	var b bytes.Buffer
@@ -72,6 +84,9 @@ func (m metaProperties) format() []byte {
 		fmt.Fprintf(&b, "directory.id=%s\n", m.directoryID)
 	}
 	fmt.Fprintf(&b, "node.id=%d\nversion=1\n", m.nodeID)
+	if m.guarded {
+		b.WriteString(kafkaGuard)
+	}
 	return b.Bytes()
 }
 
@@ -96,6 +111,7 @@ func parseMetaProperties(p []byte) (metaProperties, error) {
 		return metaProperties{}, fmt.Errorf("node.id %q: %w", props["node.id"], err)
 	}
 	m := metaProperties{nodeID: int32(node), clusterID: props["cluster.id"]}
+	_, m.guarded = props[kafkaGuardKey]
 	if v, ok := props["directory.id"]; ok {
 		if m.directoryID, err = parseUUID(v); err != nil {
 			return metaProperties{}, fmt.Errorf("directory.id: %w", err)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -50,10 +51,28 @@ func CheckNotKafka(v config.Values) error {
 		}
 	}
 	is, err := kafkadir.HasMetadata(os.DirFS(v.MetadataDir()))
-	if err == nil && is {
-		err = fmt.Errorf("%s belongs to Apache Kafka: `blumfeld import DIR… --log-dirs NEW_DIR` copies the data; then start with the same --log-dirs", MetadataFolder(v))
+	if err != nil || !is {
+		return err
 	}
-	return err
+	if hasServed(v) {
+		return fmt.Errorf("%s has a metadata log of Apache Kafka, which was started on Blumfeld's directories: "+
+			"Kafka renames the partition directories in %s to *-stray, where they keep their records; do not delete them, "+
+			"and restore them as in docs/guides/back-to-kafka.md", MetadataFolder(v), strings.Join(v.LogDirs(), ", "))
+	}
+	return fmt.Errorf("%s belongs to Apache Kafka: `blumfeld import DIR… --log-dirs NEW_DIR` copies the data; "+
+		"then start with the same --log-dirs", MetadataFolder(v))
+}
+
+// hasServed reports whether a controller or a broker of Blumfeld has run on the directories.
+func hasServed(v config.Values) bool {
+	evidence := []string{filepath.Join(MetadataFolder(v), "member")}
+	for _, dir := range v.LogDirs() {
+		evidence = append(evidence, filepath.Join(dir, "broker.stamp"))
+	}
+	return slices.ContainsFunc(evidence, func(path string) bool {
+		_, err := os.Stat(path)
+		return err == nil
+	})
 }
 
 // ClusterID returns the cluster id in the directories, or "" if they have none yet.

@@ -88,6 +88,10 @@ func Import(ctx context.Context, o Options, from []string, out io.Writer) (err e
 	for _, kind := range slices.Sorted(maps.Keys(source.meta.Others)) {
 		fmt.Fprintf(out, "not imported: %d %s\n", source.meta.Others[kind], kind)
 	}
+	if len(source.strays) > 0 {
+		fmt.Fprintf(out, "not imported: the records of %d stray partition(s), such as %s; if Kafka was started on "+
+			"Blumfeld's directories, see docs/guides/back-to-kafka.md\n", len(source.strays), source.strays[0])
+	}
 	return nil
 }
 

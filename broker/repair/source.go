@@ -25,6 +25,7 @@ type source struct {
 	transactions   []kafkadir.Transaction
 	nodeID         string
 	meta           *kafkadir.Metadata
+	strays         []string // partition directories that Kafka has set aside
 }
 
 // sourceTopic is a topic with its logs.
@@ -76,6 +77,8 @@ func openSource(paths []string) (*source, error) {
 		if err := listLogs(path, dir, logs); err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
+		strays, _ := fs.Glob(dir, "*-stray") // fails only for a malformed pattern
+		s.strays = append(s.strays, strays...)
 	}
 	if meta == nil {
 		return nil, fmt.Errorf("none of %s has %s: also name the directory of metadata.log.dir", strings.Join(paths, ", "), kafkadir.MetadataFolder)
