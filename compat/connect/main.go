@@ -10,7 +10,8 @@
 //
 // This command owns the cases and their checks. It must not depend on the kind
 // of broker that it tests. A case that kills a broker starts a separate broker:
-// a Blumfeld, or an Apache Kafka if BROKER=kafka is set.
+// a Blumfeld, or an Apache Kafka if BROKER=kafka is set. The cases back/* follow the
+// manual from a Blumfeld of their own to Apache Kafka.
 package main
 
 import (
@@ -51,7 +52,7 @@ func main() {
 // lanes run in parallel, because the cases often wait. The cases of one lane run one after
 // the other and can share workers. The longest lane starts first, so that the whole run is
 // short.
-var lanes = []func(context.Context, *lane){mirrors, exactlyOnce, distributed, brokerKilled, standalone}
+var lanes = []func(context.Context, *lane){mirrors, exactlyOnce, distributed, wayBack, brokerKilled, standalone}
 
 func run(ctx context.Context, r *report.Report, addr string, named []string) (err error) {
 	listed, quick, err := readList(dir + "/must-pass")
