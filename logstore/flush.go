@@ -44,26 +44,29 @@ func (l *Log) flushDue(cfg *Config, offset int64) bool {
 // only those below `flushed` may be.
 func (l *Log) AwaitsFlush(end int64) (flushed int64, awaits bool) {
 	flushed = l.recoveryPoint.Load()
-	if end-flushed < l.cfg.Load().FlushMessages || !l.hold() { // a sleeping log is flushed
-		return flushed, false
+	return flushed, end-flushed >= l.cfg.Load().FlushMessages && !l.IsFlushed(end)
+}
+
+// IsFlushed reports whether all records that the log has below `end` are on disk.
+func (l *Log) IsFlushed(end int64) bool {
+	flushed := l.recoveryPoint.Load()
+	if flushed >= end || !l.hold() { // a sleeping log is flushed
+		return true
 	}
 	defer l.release()
 	_, written := l.active().extent() // the recovery point does not pass a gap at the log end
-	return flushed, flushed < written
+	return flushed >= written
 }
-
-// flushSoonDelay is long enough that a writer which waits for its own flush usually leaves FlushSoon nothing to do.
-const flushSoonDelay = 100 * time.Millisecond
 
 // FlushSoon flushes the current records in the background and then calls `done`, also after a failure. It does
 // nothing while an earlier call is pending.
-func (l *Log) FlushSoon(done func()) {
+func (l *Log) FlushSoon(delay time.Duration, done func()) {
 	if l.online() != nil || l.flushPending.Swap(true) {
 		return
 	}
 	end := l.logEnd.Load()
-	l.dir.worker.add(flushSoonDelay, func() {
-		_ = l.flushTo(end) // `failed` has handled the error, and AwaitsFlush stays true
+	l.dir.worker.add(delay, func() {
+		_ = l.flushTo(end) // `failed` has handled the error, and IsFlushed stays false
 		l.flushPending.Store(false)
 		done()
 	})

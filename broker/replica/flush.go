@@ -1,13 +1,18 @@
 package replica
 
 import (
+	"slices"
+	"time"
+
 	"blumfeld/controller/metadata"
 	"blumfeld/logstore"
 )
 
-// With flush.messages, a replica counts for the high watermark only after the flush that is due. A follower flushes
-// before its next fetch; this file applies the rule to the leader. Followers still copy up to the log end, so the
-// replicas flush in parallel.
+// With flush.messages, a replica counts for the high watermark only after the flush that is due. Followers still copy
+// up to the leader's log end, so the replicas flush in parallel.
+
+// backstopDelay is long enough that a writer which waits for its own flush usually leaves nothing to flush.
+const backstopDelay = 100 * time.Millisecond
 
 // confirmedEnd returns how far the leader's own log counts for the high watermark. The caller holds hw.
 func (p *Partition) confirmedEnd(logEnd int64) int64 {
@@ -15,8 +20,21 @@ func (p *Partition) confirmedEnd(logEnd int64) int64 {
 	if !awaits {
 		return logEnd
 	}
-	p.Log().FlushSoon(p.commitFlushed) // not every writer waits for its flush, and a flush can fail temporarily
+	p.Log().FlushSoon(backstopDelay, p.commitFlushed) // not every writer waits, and a flush can fail temporarily
 	return flushed
+}
+
+// mustFlushBeforeFetch reports whether a follower's next fetch would confirm records that must be on disk first. For
+// a new replica, these include all that it had to catch up on: once it is in the ISR, a reassignment deletes the old
+// replicas, which may have flushed them long ago. The caller holds `following`.
+func (p *Partition) mustFlushBeforeFetch() bool {
+	log := p.Log()
+	end := log.Offsets().LogEnd
+	if _, awaits := log.AwaitsFlush(end); awaits {
+		return true
+	}
+	isNew := slices.Contains(p.State().BeganEmpty, p.nodeID)
+	return isNew && end >= p.catchUpEnd && !log.IsFlushed(p.catchUpEnd)
 }
 
 // waitFlushed waits until the batch is on disk, if flush.messages asks for that. It holds no lock, so other appends can

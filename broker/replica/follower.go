@@ -27,7 +27,7 @@ type Position struct {
 var ErrComparing = replication.ErrComparing
 
 // NextPosition returns the position at which the replica continues to copy the leader's log. ok is false if the replica does
-// not follow a leader, or if its log is offline.
+// not follow a leader, or if its log is offline or waits for a flush.
 func (p *Partition) NextPosition() (next Position, ok bool) {
 	return p.nextPosition(p.Log().Dir().UsesLineages())
 }
@@ -37,6 +37,10 @@ func (p *Partition) nextPosition(lineages bool) (next Position, ok bool) {
 	defer p.following.Unlock()
 	f := p.follower()
 	if p.checkFollows(f.LeaderEpoch) != nil || p.Log().Dir().Offline() != nil || p.silent(f.LeaderEpoch) {
+		return Position{}, false
+	}
+	if p.mustFlushBeforeFetch() {
+		p.Log().FlushSoon(0, p.commitFlushed) // the fetcher's other partitions must not wait for the disk
 		return Position{}, false
 	}
 	f.Lineages = lineages
@@ -51,7 +55,12 @@ func (p *Partition) nextPosition(lineages bool) (next Position, ok bool) {
 //
 // If flush.messages asks for a flush, Take returns only after it. Otherwise the next fetch would confirm batches that are not on disk.
 func (p *Partition) Take(asked Position, a replication.Answer) error {
-	return p.follow(asked.LeaderEpoch, func(f replication.Follower) (bool, error) { return f.Take(replication.Position(asked), a) })
+	return p.follow(asked.LeaderEpoch, func(f replication.Follower) (bool, error) {
+		if p.catchUpEnd <= 0 {
+			p.catchUpEnd = a.HighWatermark
+		}
+		return f.Take(replication.Position(asked), a)
+	})
 }
 
 // follow runs a step of the follower, wakes the consumers that read from it, and waits for a flush that is due.

@@ -30,6 +30,7 @@ type Partition struct {
 	// change of leader first waits for this lock, and only then takes mu. So requests, which need mu, do not wait for the disk.
 	following  sync.Mutex
 	progress   replication.State // `following` guards it
+	catchUpEnd int64             // the leader's first high watermark in this epoch; `following` guards it
 	silentFrom atomic.Int32      // a leader epoch, or 0; see Set.Renew
 
 	// mu guards the role. Appends and fetches hold its read lock. So a change of leader waits for them, and no append
@@ -185,7 +186,7 @@ func (p *Partition) setState(s *metadata.PartitionState, prepared bool) error {
 		p.Log().HoldPurges(math.MaxInt64) // no replica copies from a follower
 	}
 	if newEpoch {
-		p.progress = replication.State{}
+		p.progress, p.catchUpEnd = replication.State{}, 0
 		p.wake()
 	} else if changed {
 		p.waiters.notify(0)
