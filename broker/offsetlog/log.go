@@ -2,6 +2,7 @@ package offsetlog
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -69,6 +70,9 @@ func (l *Log) Append(partition, epoch int32, records []group.OffsetRecord, txn *
 	at, err := p.AppendAsCoordinator(w.Build(), epoch, guard)
 	if err != nil {
 		return 0, nil, replica.CoordinatorError(err)
+	}
+	if slices.ContainsFunc(records[:n], func(r group.OffsetRecord) bool { return r.Flush }) {
+		at.FlushDue = true
 	}
 	return n, waitFor(p, at), nil
 }

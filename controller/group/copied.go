@@ -29,6 +29,7 @@ type CopyRequest struct {
 	Group   string
 	Offsets []CopiedOffset
 	// Final is set by a promotion. For finalFor, other requests change nothing in its partitions: they can have read the source earlier.
+	// Nothing copies its offsets again after a power loss, so even unchanged ones are written and flushed.
 	Final bool
 	// Share says that the offsets are the start offsets of a share group. With -1, share.auto.offset.reset decides.
 	Share bool
@@ -101,6 +102,8 @@ func (r *CopyRequest) handle(s *core, w *waiter[CopyResponse]) {
 		// A commit after the promotion has no claim, and restored metadata can have forgotten the promotion.
 		own := stored.claims[tp] >= o.Began || stored.claims[tp] == 0 && old.timeMs > o.Began
 		own = own || r.Delete && has && (stored.claims[tp] != byMirror || usedAt >= o.Began)
+		same := has && old.offset == o.Offset && old.leaderEpoch == o.LeaderEpoch &&
+			old.metadata == o.Metadata && old.topicID == o.TopicID
 		switch current, late := s.admitCopy(o, r.Final); {
 		case !current:
 			outcomes[i] = NotNow
@@ -108,7 +111,7 @@ func (r *CopyRequest) handle(s *core, w *waiter[CopyResponse]) {
 			outcomes[i] = ReadHere
 		case inFlight[tp], r.Delete && len(stored.pending) > 0: // a tombstone would delete the offset of a transaction too
 			outcomes[i] = NotNow
-		case r.Delete && !has, !r.Delete && has && old.offset == o.Offset && old.leaderEpoch == o.LeaderEpoch && old.metadata == o.Metadata && old.topicID == o.TopicID:
+		case r.Delete && !has, !r.Delete && same && !r.Final:
 			outcomes[i] = Copied
 		case late:
 			outcomes[i] = NotNow
@@ -117,6 +120,9 @@ func (r *CopyRequest) handle(s *core, w *waiter[CopyResponse]) {
 		default:
 			outcomes[i], records = Copied, append(records, OffsetRecord{Group: r.Group, OffsetToCommit: o.OffsetToCommit, TimeMs: s.now.UnixMilli(), Claim: byMirror})
 		}
+	}
+	for i := range records {
+		records[i].Flush = r.Final
 	}
 	answer := w.with(CopyResponse{Outcomes: outcomes})
 	if r.Delete && len(records) > 0 && len(inFlight) == 0 && g != nil && g.kind.mayExpire() && stored.hasOnly(records) {

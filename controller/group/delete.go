@@ -132,7 +132,9 @@ func (r *DeleteOffsetsRequest) handle(s *core, w *waiter[DeleteOffsetsResponse])
 func (s *core) tombstones(p *partition, group string, matches func(topic string, partition int32) bool) (list []OffsetRecord) {
 	add := func(topic string, partition int32) {
 		if matches(topic, partition) {
-			list = append(list, s.tombstone(group, topic, partition))
+			r := s.tombstone(group, topic, partition)
+			r.Flush = true
+			list = append(list, r)
 		}
 	}
 	if t := p.offsets.groups[group]; t != nil {

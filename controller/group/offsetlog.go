@@ -42,6 +42,7 @@ type OffsetRecord struct {
 	TimeMs   int64 // time of the commit, in ms since 1970
 	ExpireMs int64 // the end of the retention that the client has asked for, in ms since 1970; 0: it has not asked for one
 	Deleted  bool
+	Flush    bool  // the append waits for the disk, because a durable change of the store can depend on the record
 	Claim    int64 // Copy.Began, if a client has committed to a partition that was being copied; -1: the offset itself is a copy
 }
 

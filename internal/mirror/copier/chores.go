@@ -27,6 +27,7 @@ func (c *Copier) chores(ctx context.Context) (sealing bool) {
 			inEpoch(k.Topic, k.Partition, s.LeaderEpoch, c.cleared)
 		}
 	}
+	c.flushSealed()
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	for p, t := range c.tracks {

@@ -3,6 +3,8 @@ package copier
 import (
 	"math"
 
+	"golang.org/x/sync/errgroup"
+
 	"blumfeld/broker/replica"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/mirror"
@@ -27,6 +29,21 @@ func Seal(s *metadata.PartitionState, cut Cut) {
 		c := s.Copy
 		c.Phase, c.Epoch, c.Cut, c.SourceEnd, c.Forced = metadata.Sealing, s.LeaderEpoch, cut.End, cut.SourceEnd, cut.Forced
 	}
+}
+
+// flushesAtOnce bounds the threads of flushSealed.
+const flushesAtOnce = 32
+
+// flushSealed does the flushes of sealStep in parallel, because producers wait for the promotion.
+func (c *Copier) flushSealed() {
+	var flushes errgroup.Group
+	flushes.SetLimit(flushesAtOnce)
+	for p := range c.tracks {
+		if state := p.State().Copy; state != nil && state.Phase == metadata.Sealing {
+			flushes.Go(p.Log().Flush)
+		}
+	}
+	_ = flushes.Wait() // sealStep reports the error
 }
 
 // seal takes the next step of a promotion, and returns what must be stored before the one after it.
@@ -63,6 +80,9 @@ func (t *track) sealStep(c *metadata.Copy) (edit, error) {
 	}
 	if at.LogStart == at.LogEnd && !t.p.StartCommitted(t.epoch) {
 		return nil, nil
+	}
+	if err := log.Flush(); err != nil { // after the promotion, nothing copies what a power loss takes
+		return nil, err
 	}
 	return func(s *metadata.PartitionState) { s.Copy.Phase, s.Copy.Cut = metadata.Promoted, cut }, nil
 }
