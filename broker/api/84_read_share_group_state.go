@@ -2,12 +2,14 @@ package api
 
 import (
 	"context"
+	"encoding/binary"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/coordinator"
 	"blumfeld/broker/share/state"
+	"blumfeld/internal/kafka/wire"
 )
 
 // ReadShareGroupState has key 84 and version 0. It implements KIP-932. The new leader of a partition sends it when the members of a share group
@@ -41,6 +43,9 @@ func readShareGroupState(ctx context.Context, d *Deps, r *Request) Reply {
 						return Reply{Hangup: err}
 					}
 					o.StateEpoch, o.StartOffset = now.Epoch, now.Start
+					if _, asked := wire.Field(&p.UnknownTags, wire.RewindTag); asked {
+						o.UnknownTags.Set(wire.RewindTag, binary.BigEndian.AppendUint32(nil, uint32(now.BeforeEpoch)))
+					}
 					for _, b := range now.Batches {
 						o.StateBatches = append(o.StateBatches, kmsg.ReadShareGroupStateResponseTopicPartitionStateBatch{
 							FirstOffset: b.First, LastOffset: b.Last, DeliveryState: int8(b.Delivery), DeliveryCount: b.Count,

@@ -8,6 +8,7 @@ import (
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/coordinator"
 	"blumfeld/broker/share/state"
+	"blumfeld/internal/kafka/wire"
 )
 
 // WriteShareGroupState has key 85 and versions 0 and 1. They implement KIP-932 and KIP-1226 (the number of records that the group no longer
@@ -27,6 +28,7 @@ func writeShareGroupState(ctx context.Context, d *Deps, r *Request) Reply {
 	for _, t := range in.Topics {
 		for _, p := range t.Partitions {
 			changes := share.Changes{Epoch: p.StateEpoch, Start: p.StartOffset, Complete: p.DeliveryCompleteCount}
+			_, changes.Rewind = wire.Field(&p.UnknownTags, wire.RewindTag)
 			for _, b := range p.StateBatches {
 				changes.Batches = append(changes.Batches, share.Batch{
 					First: b.FirstOffset, Last: b.LastOffset, Delivery: share.Delivery(b.DeliveryState), Count: b.DeliveryCount,

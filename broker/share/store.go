@@ -50,16 +50,20 @@ type State struct {
 	// Batches have the states of records from Start on. They are sorted and do not overlap. All records without a state here are Available,
 	// with 0 deliveries.
 	Batches []Batch
+	// BeforeEpoch says that Start and Batches describe only records of lower leader epochs. 0: unknown.
+	BeforeEpoch int32
 }
 
 // Changes are the difference between a stored State and the next one.
 type Changes struct {
 	Epoch int32 // of the State that Read has returned
-	Start int64 // the new State.Start. It never decreases
+	Start int64 // the new State.Start. It decreases only with Rewind
 	// Complete is the number of records from Start on that are Acknowledged or Archived. Kafka's tools compute the lag from it.
 	Complete int32
 	// Batches have the new states of all records that have changed. They are sorted and do not overlap.
 	Batches []Batch
+	// Rewind replaces the stored state; see State.RewindTo. It must be the first write of its leader epoch.
+	Rewind bool
 }
 
 // Batch is a range of offsets with the same state.

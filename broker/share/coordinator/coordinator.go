@@ -20,6 +20,8 @@ type Options struct {
 	PartitionOf func(share.Key) int32
 	// Exists reports whether the topic partition of a share partition exists.
 	Exists func(share.Key) bool
+	// LeaderEpoch returns the current leader epoch of that topic partition, or -1. It can be nil.
+	LeaderEpoch func(share.Key) int32
 	// UpdatesPerSnapshot is the number of updates between two snapshots (share.coordinator.snapshot.update.records.per.snapshot).
 	UpdatesPerSnapshot int
 	Codec              batch.Codec   // share.coordinator.state.topic.compression.codec
@@ -81,10 +83,13 @@ func (c *Coordinator) WaitLoaded(ctx context.Context, partitions int) error {
 // that the state exists, and a group cannot read a partition whose state is missing.
 func (c *Coordinator) Initialize(k share.Key, epoch int32, start int64) *Call {
 	now := c.core.opts.Now().UnixMilli()
-	call := newCall(k, func(s *state.State) (*state.Record, error) { return s.Initialize(epoch, start, now) })
-	call.flush = true
-	c.core.Do(call)
-	return call
+	return c.sendAndFlush(k, func(s *state.State) (*state.Record, error) {
+		r, err := s.Initialize(epoch, start, now)
+		if r != nil && start > 0 && c.core.opts.LeaderEpoch != nil {
+			r.BeforeEpoch = c.core.opts.LeaderEpoch(k) + 1
+		}
+		return r, err
+	})
 }
 
 // Read returns a state to the leader of the topic partition; see [state.State.Read].
@@ -105,13 +110,20 @@ func (c *Coordinator) Summary(k share.Key) *Call {
 	return c.send(k, func(*state.State) (*state.Record, error) { return nil, nil })
 }
 
-// Delete deletes a state. It succeeds if there is no state.
+// Delete deletes a state durably, like Initialize. It succeeds if there is no state.
 func (c *Coordinator) Delete(k share.Key) *Call {
-	return c.send(k, func(s *state.State) (*state.Record, error) { return s.Delete(), nil })
+	return c.sendAndFlush(k, func(s *state.State) (*state.Record, error) { return s.Delete(), nil })
 }
 
 func (c *Coordinator) send(k share.Key, step func(*state.State) (*state.Record, error)) *Call {
 	call := newCall(k, step)
+	c.core.Do(call)
+	return call
+}
+
+func (c *Coordinator) sendAndFlush(k share.Key, step func(*state.State) (*state.Record, error)) *Call {
+	call := newCall(k, step)
+	call.flush = true
 	c.core.Do(call)
 	return call
 }

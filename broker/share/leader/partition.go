@@ -75,6 +75,9 @@ func (s *Save) Wait(ctx context.Context) error {
 func (p *Partition) load() {
 	state, err := p.leader.Store.Read(p.ctx, p.key, p.epoch)
 	err = storeError("read", err)
+	if err == nil {
+		state, err = p.rewind(state)
+	}
 	chosen := err == nil && state.Start < 0
 	if chosen {
 		state.Start, err = p.firstOffset(p.leader.Config(p.key.Group).Reset)

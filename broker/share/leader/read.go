@@ -56,8 +56,7 @@ func (p *Partition) Read(r Read) (Records, error) {
 				p.moveStart(got.Offsets.LogStart)
 				continue
 			}
-			// The log ends before `from`, because an unclean election has removed records that the group has already processed. The group gets
-			// nothing until the log has grown to this offset.
+			// A mirror or an administrator has set the start beyond the log end. The group waits for that offset.
 			return Records{}, nil
 		}
 		if err != nil || got.Slice.Len() == 0 {

@@ -2,6 +2,7 @@ package router
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -10,6 +11,7 @@ import (
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/coordinator"
 	"blumfeld/broker/share/state"
+	"blumfeld/internal/kafka/wire"
 )
 
 // This file has the form of each kind of request on the wire, and the methods that send them. Only the method Write has a file of its own.
@@ -65,6 +67,7 @@ func (r *Router) Initialize(ctx context.Context, k share.Key, epoch int32, start
 func (r *Router) Read(ctx context.Context, k share.Key, leaderEpoch int32) (share.State, error) {
 	s, err := r.ask(ctx, k, func() *coordinator.Call { return r.Local.Read(k, leaderEpoch) }, func(to target) (*state.State, error) {
 		p := kmsg.ReadShareGroupStateRequestTopicPartition{Partition: k.Partition, LeaderEpoch: leaderEpoch}
+		p.UnknownTags.Set(wire.RewindTag, nil)
 		t, err := r.read.ask(ctx, to, kmsg.ReadShareGroupStateRequestTopic{TopicID: k.TopicID, Partitions: []kmsg.ReadShareGroupStateRequestTopicPartition{p}})
 		o, err := only(t.Partitions, err, func(p *kmsg.ReadShareGroupStateResponseTopicPartition) (int16, *string) {
 			return p.ErrorCode, p.ErrorMessage
@@ -73,6 +76,9 @@ func (r *Router) Read(ctx context.Context, k share.Key, leaderEpoch int32) (shar
 			return nil, err
 		}
 		s := &state.State{State: share.State{Epoch: o.StateEpoch, Start: o.StartOffset}}
+		if field, _ := wire.Field(&o.UnknownTags, wire.RewindTag); len(field) == 4 {
+			s.BeforeEpoch = int32(binary.BigEndian.Uint32(field))
+		}
 		for _, b := range o.StateBatches {
 			s.Batches = append(s.Batches, share.Batch{First: b.FirstOffset, Last: b.LastOffset, Delivery: share.Delivery(b.DeliveryState), Count: b.DeliveryCount})
 		}

@@ -8,6 +8,7 @@ import (
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/coordinator"
 	"blumfeld/broker/share/state"
+	"blumfeld/internal/kafka/wire"
 )
 
 // Write implements [share.Store]. It always asks the coordinator on this broker first, without a look at the metadata. If this coordinator
@@ -53,6 +54,9 @@ func (w *writing) Wait(ctx context.Context) error {
 func (w *writing) send(ctx context.Context, to target) error {
 	p := kmsg.WriteShareGroupStateRequestTopicPartition{
 		Partition: w.key.Partition, LeaderEpoch: w.leaderEpoch, StateEpoch: w.changes.Epoch, StartOffset: w.changes.Start, DeliveryCompleteCount: w.changes.Complete,
+	}
+	if w.changes.Rewind {
+		p.UnknownTags.Set(wire.RewindTag, nil)
 	}
 	for _, b := range w.changes.Batches {
 		p.StateBatches = append(p.StateBatches, kmsg.WriteShareGroupStateRequestTopicPartitionStateBatch{

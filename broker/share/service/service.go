@@ -50,6 +50,7 @@ func New(o Options) *Service {
 		// The group coordinator uses the controller's image too. So when it begins a state for a new topic, the share coordinator also knows
 		// the topic.
 		Exists:             func(k share.Key) bool { return api.HasShareTopic(o.Controller.Image(), k) },
+		LeaderEpoch:        s.leaderEpoch,
 		UpdatesPerSnapshot: config.ShareCoordinatorSnapshotUpdateRecordsPerSnapshot.Of(v),
 		Codec:              batch.Codec(config.ShareCoordinatorStateTopicCompressionCodec.Of(v)),
 		PruneInterval:      config.Millis(config.ShareCoordinatorStateTopicPruneIntervalMs.Of(v)),

@@ -49,6 +49,14 @@ func (s *Service) findCoordinator(ctx context.Context, k share.Key) (int32, erro
 	return leader, nil
 }
 
+func (s *Service) leaderEpoch(k share.Key) int32 {
+	t, ok := s.opts.Controller.Image().TopicByID(k.TopicID)
+	if !ok || k.Partition < 0 || int(k.Partition) >= len(t.Partitions) {
+		return -1
+	}
+	return t.Partitions[k.Partition].LeaderEpoch
+}
+
 // groupShares implements group.ShareStates.
 type groupShares struct{ *router.Router }
 

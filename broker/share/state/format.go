@@ -20,6 +20,10 @@ const batchSize = 8 + 8 + 1 + 2 + 1
 // completeTag is the tag of DeliveryCompleteCount. The default of this field is -1.
 const completeTag = 0
 
+// beforeEpochTag is our own tag for share.State.BeforeEpoch. Kafka and older versions skip it, and their next record
+// makes the epoch unknown.
+const beforeEpochTag = 10000
+
 // AppendKey appends Kafka's ShareSnapshotKey or ShareUpdateKey.
 func (r *Record) AppendKey(dst []byte, k share.Key) []byte {
 	kind := r.Kind
@@ -53,13 +57,23 @@ func (r *Record) AppendValue(dst []byte) []byte {
 		dst = kbin.AppendInt16(dst, b.Count)
 		dst = kbin.AppendUvarint(dst, 0) // no tags
 	}
-	if r.Complete == -1 {
-		return kbin.AppendUvarint(dst, 0)
+	count := len(dst) // the number of tags fits into one byte
+	dst = append(dst, 0)
+	if r.Complete != -1 {
+		dst[count]++
+		dst = appendTag(dst, completeTag, r.Complete)
 	}
-	dst = kbin.AppendUvarint(dst, 1)
-	dst = kbin.AppendUvarint(dst, completeTag)
+	if r.BeforeEpoch > 0 {
+		dst[count]++
+		dst = appendTag(dst, beforeEpochTag, r.BeforeEpoch)
+	}
+	return dst
+}
+
+func appendTag(dst []byte, tag uint32, value int32) []byte {
+	dst = kbin.AppendUvarint(dst, tag)
 	dst = kbin.AppendUvarint(dst, 4)
-	return kbin.AppendInt32(dst, r.Complete)
+	return kbin.AppendInt32(dst, value)
 }
 
 // Decode reads a record. ok is false if this version does not know the type of the record. The value of a deletion is nil.
@@ -111,9 +125,12 @@ func (r *Record) decodeValue(value []byte) error {
 	}
 	r.Complete = -1
 	skipTags(&in, func(tag uint32, value []byte) {
-		if tag == completeTag {
-			field := kbin.Reader{Src: value}
+		field := kbin.Reader{Src: value}
+		switch tag {
+		case completeTag:
 			r.Complete = field.Int32()
+		case beforeEpochTag:
+			r.BeforeEpoch = max(field.Int32(), 0)
 		}
 	})
 	if err := in.Complete(); err != nil {

@@ -58,7 +58,7 @@ func (r *Record) Apply(old *State) *State {
 			next.Start = r.Start
 		}
 		next.LeaderEpoch = max(r.LeaderEpoch, old.LeaderEpoch)
-		next.Complete = r.Complete
+		next.Complete, next.BeforeEpoch = r.Complete, r.BeforeEpoch
 		next.Batches = merge(old.Batches, r.Batches, next.Start)
 		next.updates++
 	}
@@ -100,7 +100,7 @@ func (s *State) Read(leaderEpoch int32) (*Record, error) {
 		return nil, nil
 	}
 	r := &Record{Kind: Update, State: State{LeaderEpoch: leaderEpoch, Complete: s.Complete, Snapshots: s.Snapshots}}
-	r.Start = s.Start
+	r.Start, r.BeforeEpoch = s.Start, s.BeforeEpoch
 	return r, nil
 }
 
@@ -115,9 +115,11 @@ func (s *State) Write(leaderEpoch int32, c *share.Changes, updates int, now int6
 		return nil, kerr.FencedStateEpoch
 	case slices.ContainsFunc(c.Batches, func(b share.Batch) bool { return !b.Valid() }):
 		return nil, refuse(kerr.InvalidRequest, "A state batch is invalid.")
+	case c.Rewind:
+		return s.rewind(leaderEpoch, c, now)
 	}
 	r := &Record{Kind: Update, State: State{LeaderEpoch: s.LeaderEpoch, Complete: c.Complete, Snapshots: s.Snapshots}}
-	r.Start = max(c.Start, s.Start)
+	r.Start, r.BeforeEpoch = max(c.Start, s.Start), max(leaderEpoch+1, s.BeforeEpoch)
 	switch { // a late write with an old start must not make Complete smaller
 	case c.Start == s.Start:
 		r.Complete = max(c.Complete, s.Complete)
@@ -135,6 +137,20 @@ func (s *State) Write(leaderEpoch int32, c *share.Changes, updates int, now int6
 		full.Created = now
 		return full, nil
 	}
+	return r, nil
+}
+
+// rewind replaces the progress. The Record is nil for a repeated request, which must not undo later writes.
+func (s *State) rewind(leaderEpoch int32, c *share.Changes, now int64) (*Record, error) {
+	if s.BeforeEpoch > leaderEpoch {
+		return nil, nil
+	}
+	if c.Start < 0 || len(c.Batches) > MaxBatches {
+		return nil, refuse(kerr.InvalidRequest, "The rewound state is invalid.")
+	}
+	r := s.Snapshot(now)
+	r.Start, r.Complete, r.Batches = c.Start, c.Complete, merge(nil, sorted(c.Batches), c.Start)
+	r.BeforeEpoch, r.Created = leaderEpoch+1, now
 	return r, nil
 }
 
