@@ -70,6 +70,8 @@ type Config struct {
 	FS           vfs.FS          // file system of the log directories; nil for the operating system's
 	Network      network.Network // nil for the operating system's
 	Bucket       bucket.Store    // nil for the one that blumfeld.tier names
+	// BootID changes with each start of the machine. If it is empty, the broker cannot tell a power loss from a kill.
+	BootID string
 	// ClusterID is the id of a new cluster. If it is empty, a new cluster gets a random id.
 	ClusterID string
 	// AdminPorts lets a single or joined node open its controller listeners, for admin clients. They must be as safe as the other listeners.

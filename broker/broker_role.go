@@ -52,6 +52,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	n.reportTier(deps)
 	n.addMirrors(deps, live, brokers, schemas)
 	n.reportMirrors(deps)
+	power := n.detectPowerLoss(p.set, live)
 	logRepair := n.addLogRepair(deps, live)
 	n.certificates.Apply(live.Apply(n.controller.Image())) // the pages must know which listeners ask for certificates
 	s = n.newServer(deps, func(s *server.Server) http.Handler {
@@ -72,6 +73,10 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	if err := n.joinAndDetectRollback(ctx, cluster.Broker{Endpoints: site.endpoints, Dirs: n.dirs, Set: p.set, Live: live, Server: s, Replication: p.replication}); err != nil {
 		return Started{}, err
 	}
+	if err := power.RewindOffsets(ctx); err != nil {
+		return Started{}, err
+	}
+	n.parts.push(background.Go(func(context.Context) { power.SaveBootID() })) // the start does not wait for its fsync
 	if err := c.Start(ctx); err != nil {
 		return Started{}, err
 	}

@@ -17,6 +17,7 @@ import (
 	"blumfeld/cli/secure"
 	"blumfeld/controller/etcd"
 	"blumfeld/internal/lib/oserr"
+	"blumfeld/internal/lib/system"
 	"blumfeld/logstore/vfs"
 	"blumfeld/security/jaas"
 )
@@ -79,6 +80,7 @@ func runNode(ctx context.Context, in *call.Call, f *flags, cmd *command, args []
 		Trace:        o.trace,
 		TraceOut:     stdout,
 		Debug:        o.debug,
+		BootID:       system.BootID(),
 		OpenStore:    openStore,
 		OpenVoter:    openVoter,
 		OpenRemote:   openRemote,

@@ -1,0 +1,38 @@
+package powerloss
+
+import (
+	"fmt"
+	"time"
+
+	"blumfeld/internal/status"
+)
+
+// noteLifetime is how long the status shows the note, unless the broker restarts earlier.
+const noteLifetime = 24 * time.Hour
+
+// AddFindings notes the partitions whose unflushed records no other replica could restore.
+func (s *Start) AddFindings(v *status.Verdict, sees func(topic string) bool) {
+	if len(s.exposed) == 0 || s.o.Now().Sub(s.at) >= noteLifetime {
+		return
+	}
+	var user, internal []string // a long list is shortened, so the user's topics come first
+	for t := range s.o.Image().Topics() {
+		if !sees(t.Name) {
+			continue
+		}
+		list := &user
+		if t.Internal {
+			list = &internal
+		}
+		for i := range int32(len(t.Partitions)) {
+			if s.mayHaveLost(t, i) {
+				*list = append(*list, fmt.Sprintf("%s-%d on broker %d", t.Name, i, s.o.NodeID))
+			}
+		}
+	}
+	advice := fmt.Sprintf("Check the last writes before %s; flush.messages=1 prevents such a loss. "+
+		"This note ends %.0f hours later, or when the broker restarts.",
+		s.at.UTC().Format(time.RFC3339), noteLifetime.Hours())
+	v.Notes.Add("unclean_machine_restart", "an unclean machine restart may have lost unflushed records",
+		append(user, internal...), advice)
+}
