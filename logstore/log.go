@@ -37,6 +37,7 @@ type Log struct {
 	cancelClean   atomic.Pointer[context.CancelFunc] // cancels the running cleaning
 	uncleanable   atomic.Bool                        // no cleaning until the log is opened again; see also suspendSwap
 	cleanDue      atomic.Bool                        // see Cleaning
+	flushPending  atomic.Bool                        // see FlushSoon
 	idIsRead      bool                               // only during the first `load`; see OpenFound
 	lastFlush     atomic.Int64                       // time of the last flush, ms
 
@@ -70,13 +71,12 @@ type Log struct {
 type loaded struct {
 	// segments are sorted by base offset. A log has at least one segment. The slice is never changed in place: writers
 	// replace it under mu, and readers load it without a lock.
-	segments     atomic.Pointer[[]*segment]
-	truncatedTo  int64       // lowest offset of a truncation since the last cleaning began; guarded by flushMu
-	flushes      groupCommit // callers that wait for a flush; taken before flushMu
-	changed      atomic.Bool // the log was changed since it was loaded
-	swapping     atomic.Bool // see withSwaps
-	namesDirty   atomic.Bool // names in the folder were changed since its last sync
-	flushPending atomic.Bool // see FlushSoon
+	segments    atomic.Pointer[[]*segment]
+	truncatedTo int64       // lowest offset of a truncation since the last cleaning began; guarded by flushMu
+	flushes     groupCommit // callers that wait for a flush; taken before flushMu
+	changed     atomic.Bool // the log was changed since it was loaded
+	swapping    atomic.Bool // see withSwaps
+	namesDirty  atomic.Bool // names in the folder were changed since its last sync
 
 	// Log.mu guards the fields below that change after `load`.
 	producers         producer.State

@@ -107,3 +107,21 @@ func TestRecordIsVisibleAfterFlush(t *testing.T) {
 		})
 	}
 }
+
+func TestLogSleepsBeforeBackgroundFlush(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := openDir(t, vfs.NewMem(time.Now))
+		defer d.Close()
+		p := openPartition(t, d, logstore.DefaultConfig())
+		apply(t, p, state(self, 0, self))
+		mustAppend(t, p)
+		asleep := make(chan bool)
+		p.Log().FlushSoon(time.Hour, func() { asleep <- p.Log().Asleep() })
+		for range 3 {
+			d.SleepIdle()
+		}
+		if !<-asleep {
+			t.Error("the log is awake after a flush with nothing to do")
+		}
+	})
+}
