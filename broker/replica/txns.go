@@ -8,6 +8,8 @@ import (
 
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/decision"
+	"blumfeld/logstore"
+	"blumfeld/protocol/batch"
 )
 
 // A leader that may lack committed records may also lack markers. The transactions that are open when it begins to lead
@@ -83,6 +85,21 @@ func (p *Partition) ResolveTxns(leaderEpoch int32) {
 	if p.state.LeaderEpoch == leaderEpoch {
 		p.txnsInDoubt = false
 	}
+}
+
+// AmendTxn is AppendAsCoordinator for a batch that is meant to share the outcome of its producer's open transaction,
+// even if that is in doubt.
+func (p *Partition) AmendTxn(b batch.Batch, leaderEpoch int32) (Appended, error) {
+	return p.append(leaderEpoch, -1, int64(len(b)), func(log *logstore.Log, epoch int32) (logstore.AppendInfo, error) {
+		guard, begins, err := log.BeginVerification(b.ProducerID(), b.ProducerEpoch(), batch.NoSequence, false)
+		if err != nil {
+			return logstore.AppendInfo{}, err
+		}
+		if begins {
+			return logstore.AppendInfo{}, kerr.InvalidTxnState
+		}
+		return log.WriteAsCoordinator(b, epoch, guard)
+	})
 }
 
 // Position returns the position of the record at an offset.

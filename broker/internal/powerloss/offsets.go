@@ -2,7 +2,6 @@ package powerloss
 
 import (
 	"context"
-	"fmt"
 	"math"
 
 	"blumfeld/broker/offsetlog"
@@ -35,22 +34,17 @@ func (s *Start) RewindOffsets(ctx context.Context) error {
 
 func (s *Start) rewindPartition(ctx context.Context, log *offsetlog.Log, partition, epoch int32) error {
 	plan, err := group.PlanRewind(ctx, log, partition, epoch, s.logEnd)
-	if err != nil || len(plan) == 0 {
+	if err != nil {
+		return err
+	}
+	if err := log.Rewind(ctx, partition, epoch, plan, s.o.Now().UnixMilli()); err != nil {
 		return err
 	}
 	for _, r := range plan {
-		txn, err := s.openTxn(log, partition, r.ProducerID)
-		if err != nil {
-			return err
-		}
-		r.TimeMs = s.o.Now().UnixMilli()
-		if _, _, err := log.Append(partition, epoch, []group.OffsetRecord{r.OffsetRecord}, txn); err != nil {
-			return err
-		}
 		s.o.Logger.Warn("a group was ahead of the log and is rewound",
 			"group", r.Group, "topic", r.Topic, "partition", r.Partition, "offset", r.Offset)
 	}
-	return log.Flush(partition)
+	return nil
 }
 
 // logEnd returns the highest valid offset of a group. There is no limit if the log has lost nothing or is offline.
@@ -64,22 +58,4 @@ func (s *Start) logEnd(tp group.TopicPartition) int64 {
 		return math.MaxInt64
 	}
 	return p.Offsets().LogEnd
-}
-
-// openTxn returns the open transaction of a producer, or nil for the producer -1.
-func (s *Start) openTxn(log *offsetlog.Log, partition int32, producerID int64) (*group.OffsetTxn, error) {
-	if producerID < 0 {
-		return nil, nil
-	}
-	p, err := s.o.Set.Get(metadata.ConsumerOffsetsTopic, partition)
-	if err != nil {
-		return nil, err
-	}
-	for _, producer := range p.Log().Producers() {
-		if producer.ProducerID == producerID {
-			guard, _, err := log.BeginTxn(partition, producerID, producer.Epoch, false)
-			return &group.OffsetTxn{ProducerID: producerID, Epoch: producer.Epoch, Guard: guard}, err
-		}
-	}
-	return nil, fmt.Errorf("producer %d has pending offsets, but the log does not know it", producerID)
 }

@@ -1,0 +1,43 @@
+package offsetlog
+
+import (
+	"context"
+	"math"
+
+	"blumfeld/broker/replica"
+	"blumfeld/controller/group"
+	"blumfeld/protocol/batch"
+)
+
+// Rewind appends the result of [group.PlanRewind], and waits until it is on disk.
+func (l *Log) Rewind(ctx context.Context, partition, epoch int32, plan []group.RewoundOffset, nowMs int64) error {
+	p, err := l.get(partition)
+	if err != nil || len(plan) == 0 {
+		return err
+	}
+	producerEpochs := make(map[int64]int16)
+	for _, producer := range p.Log().Producers() {
+		producerEpochs[producer.ProducerID] = producer.Epoch
+	}
+	var last replica.Appended
+	for _, r := range plan {
+		w := batch.NewBuilder()
+		if r.ProducerID >= 0 {
+			w.Transactional, w.BaseSequence = true, 0
+			w.ProducerID, w.ProducerEpoch = r.ProducerID, producerEpochs[r.ProducerID]
+		}
+		r.TimeMs = nowMs
+		buf := buffer{builder: w}
+		buf.add([]group.OffsetRecord{r.OffsetRecord}, math.MaxInt)
+		if w.Transactional {
+			last, err = p.AmendTxn(w.Build(), epoch)
+		} else {
+			last, err = p.AppendAsCoordinator(w.Build(), epoch, replica.Verification{})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	last.FlushDue = true
+	return p.AwaitCommit(ctx, last)
+}
