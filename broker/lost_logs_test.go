@@ -243,3 +243,29 @@ func testTopicsDifferInCase(t *testing.T) {
 		}
 	}
 }
+
+// A partition directory is moved to a log directory that is new, to one that is in use, and back.
+func TestMovedFolderKeepsDeletion(t *testing.T) { synctest.Test(t, testMovedFolderKeepsDeletion) }
+
+func testMovedFolderKeepsDeletion(t *testing.T) {
+	s, one, two, three := newRestarts(t), t.TempDir(), t.TempDir(), t.TempDir()
+	s.disk.FS = realFiles{}
+	r := s.start(one + "," + two)
+	r.dial().createTopic("t", 1)
+	r.dial().codes("t", 0) // writes a record
+	req := kmsg.NewPtrDeleteRecordsRequest()
+	req.TimeoutMillis = 5000
+	req.Topics = []kmsg.DeleteRecordsRequestTopic{{
+		Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: 1}},
+	}}
+	ask[*kmsg.DeleteRecordsResponse](r.dial(), req)
+	from := one
+	for _, to := range []string{three, two, one} {
+		s.end(r)
+		s.rename(from+"/t-0", to+"/t-0")
+		r, from = s.start(one+","+two+","+three), to
+		if got, want := r.dial().codes("t", 0), "produce 0 fetch 1 list 0"; got != want {
+			t.Errorf("in %s the error codes are %s, want %s: offset 0 is deleted", to, got, want)
+		}
+	}
+}

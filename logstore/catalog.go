@@ -149,7 +149,11 @@ func (d *Dir) Listed() iter.Seq2[FoundLog, string] {
 func (d *Dir) SetListed(logs map[FoundLog]string, only bool) error {
 	d.mu.Lock()
 	for f, loss := range logs {
-		d.catalog.set(topicPartition{f.Topic, f.Partition}, func(r *manifest.Record) { r.Listed, r.Loss = f.TopicID, loss })
+		tp := topicPartition{f.Topic, f.Partition}
+		d.catalog.set(tp, func(r *manifest.Record) { r.Listed, r.Loss = f.TopicID, loss })
+		if s := d.catalog.get(tp); s.log != nil && !s.Exists { // or AdoptMoved could give it an earlier log's record
+			d.catalog.wanted = append(d.catalog.wanted, s.log)
+		}
 	}
 	if only {
 		for tp, s := range d.catalog.slots {

@@ -95,6 +95,7 @@ func (d *Dirs) Open(open func(vfs.FS, string, logstore.DirOptions) (*logstore.Di
 		}
 		d.All, d.disks = append(d.All, dir), append(d.disks, disk)
 	}
+	logstore.AdoptMoved(d.All)
 	return nil
 }
 
