@@ -53,7 +53,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	n.addMirrors(deps, live, brokers, schemas)
 	n.reportMirrors(deps)
 	power := n.detectPowerLoss(p.set, live)
-	logRepair := n.addLogRepair(deps, live)
+	logRepair := n.addLogRepair(deps, live, p.rejected)
 	n.certificates.Apply(live.Apply(n.controller.Image())) // the pages must know which listeners ask for certificates
 	s = n.newServer(deps, func(s *server.Server) http.Handler {
 		return n.pages(s, site, p.set, n.brokerMetrics(deps, c, brokers), schemas)
@@ -122,6 +122,7 @@ type partitions struct {
 	leaderQuota, followerQuota *throttle.Quota
 	balanceQuota               *throttle.Quota
 	pace                       *pace.Pacer
+	rejected                   chan fetcher.Rejection
 }
 
 // newPartitions opens no log yet. The caller must close p.replication.
@@ -154,6 +155,7 @@ func (n *node) newPartitions(live *settings.Live) *partitions {
 	n.parts.push(p.set.Stop)
 	p.cleaners = replica.NewCleaners(p.set, n.Logger)
 	n.parts.push(p.cleaners.Stop)
+	p.rejected = make(chan fetcher.Rejection, queuedRejections)
 	p.replication = fetcher.NewReplication(fetcher.Options{
 		NodeID:      settings.NodeID(v),
 		BrokerEpoch: n.cluster.Epoch,
@@ -161,6 +163,7 @@ func (n *node) newPartitions(live *settings.Live) *partitions {
 		Limits:      settings.ReplicaFetch(v),
 		Timeout:     config.Millis(config.ReplicaSocketTimeoutMs.Of(v)),
 		Quota:       p.followerQuota,
+		Rejected:    p.rejected,
 		Logger:      n.Logger,
 	}, p.set, c.AlterPartitions)
 	return p

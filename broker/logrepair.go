@@ -2,16 +2,20 @@ package broker
 
 import (
 	"blumfeld/broker/api"
+	"blumfeld/broker/fetcher"
 	"blumfeld/broker/internal/logrepair"
 	"blumfeld/broker/settings"
 	"blumfeld/internal/kafka/rpc"
 )
 
+// queuedRejections is how many rejected fetches can wait for their verification.
+const queuedRejections = 16
+
 // addLogRepair serves the checks of logs, and adds the damaged ones to the broker's report.
-func (n *node) addLogRepair(deps *api.Deps, live *settings.Live) *logrepair.Manager {
+func (n *node) addLogRepair(deps *api.Deps, live *settings.Live, rejected <-chan fetcher.Rejection) *logrepair.Manager {
 	m := logrepair.New(logrepair.Options{
 		NodeID: deps.NodeID, Set: deps.Partitions, Controller: n.controller, Settings: live.Topic, Connect: n.cluster.Peers().Broker,
-		Damaged: n.dirs.Damaged(), Shed: n.uploader.Shed, Logger: n.Logger,
+		Damaged: n.dirs.Damaged(), Rejected: rejected, Shed: n.uploader.Shed, Logger: n.Logger,
 	})
 	deps.Operations[rpc.CheckLog] = m.Serve
 	n.self.Checks = append(n.self.Checks, m.AddFindings)

@@ -269,7 +269,7 @@ var allowed = map[string][]string{
 	"broker/internal/reset": {"broker/config", "broker/network", "broker/server", "controller/metadata", "controller/store", "logstore", "logstore/vfs"},
 
 	// logrepair repairs damaged logs. readable finds the damage, also for search.
-	"broker/internal/logrepair": {"broker/internal/readable", "broker/peer", "broker/replica", "controller", "controller/metadata", "internal/kafka/rpc", "internal/status", "logstore"},
+	"broker/internal/logrepair": {"broker/fetcher", "broker/internal/readable", "broker/peer", "broker/replica", "controller", "controller/metadata", "internal/kafka/rpc", "internal/status", "logstore"},
 	"broker/internal/readable":  {"logstore", "protocol/batch"},
 
 	// clientmetrics has the form of what clients have measured. collector takes it from them.

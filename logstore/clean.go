@@ -199,6 +199,7 @@ func (j *cleaning) eachBatch(s *segment, from int64, visit func(b batch.Batch, l
 			return nil
 		}
 		if _, coded := errors.AsType[*kerr.Error](err); coded {
+			s.forgetVerified()
 			return &damage{r.path, r.pos, err}
 		}
 		if err != nil {

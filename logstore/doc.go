@@ -82,8 +82,7 @@
 //     kernel reads them, when it writes them to a connection. Indexes have no mapping: their newest entries are in
 //     memory, and older entries are read with pread. If another process truncates a file, readers get an error, and the
 //     process gets no SIGBUS.
-//   - If this process did not write a batch, it checks the checksum of the batch before the first reader gets it; see
-//     verify.go.
+//   - A batch that comes from the disk is verified before a reader gets it; see verify.go.
 //   - An idle log is flushed and sleeps again after a minute or two. A log never has a goroutine. [OpenFiles]
 //     limits the number of open files and mappings. A directory has one goroutine, or none with
 //     DirOptions.Manual; see worker.go.

@@ -20,7 +20,7 @@ var errSegmentChanged = errors.New("segment has changed")
 // larger. All batches are from one segment, so the next segment may have more batches. If there is nothing to read now,
 // the Slice has length 0.
 //
-// The checksum of every batch was checked, or this process wrote the batch. The Slice ends before a damaged batch.
+// Batches that come from the disk are verified; see verify.go. The Slice ends before a damaged batch.
 //
 // Errors: kerr.OffsetOutOfRange if the offset `from` is below the log start or above the log end;
 // kerr.KafkaStorageError; kerr.CorruptMessage if the first batch is damaged.
@@ -156,10 +156,10 @@ func (s *segment) read(r readRequest, l *Log) (Slice, error) {
 		return Slice{}, io.EOF
 	}
 	truncations, size, next := s.truncations, s.size, s.next
-	space, warmBytes := &l.dir.space, l.dir.warmBytes
-	if start, end, upTo, ok := s.locateRecent(r.from, r.limit, int64(r.maxBytes)); ok {
+	pos, end, upTo, isRecent := s.locateRecent(r.from, r.limit, int64(r.maxBytes))
+	if isRecent && s.warm(pos, l.dir.space.written(), l.dir.warmBytes) {
 		h.retain()
-		sl := Slice{file: h, pos: start, n: int(end - start), end: upTo, warm: s.warm(start, space.written(), warmBytes), segment: s, log: l}
+		sl := Slice{file: h, pos: pos, n: int(end - pos), end: upTo, warm: true, segment: s, log: l}
 		s.mu.Unlock()
 		return sl, nil
 	}
@@ -172,15 +172,20 @@ func (s *segment) read(r readRequest, l *Log) (Slice, error) {
 	s.mu.Unlock()
 	defer v.Release()
 
-	pos, end, upTo, err := s.locate(h, &v, r, size, next)
+	missedCache := s.searchMissesCache(h, &v, r.from, size)
+	pos, end, upTo, err = s.locate(h, &v, r, size, next)
 	if r.committed && err == nil && end < size {
 		upTo, err = s.nextBaseOffset(h, end, size, upTo)
 	}
-	s.mu.Lock()
-	sl := Slice{file: h, pos: pos, n: int(end - pos), end: upTo, warm: s.warm(pos, space.written(), warmBytes), segment: s, log: l}
-	_, unverified := s.firstUnverified(pos, end)
-	s.mu.Unlock()
-	if err == nil && unverified && !r.skipVerify {
+	sl := Slice{file: h, pos: pos, n: int(end - pos), end: upTo, warm: s.isWarm(pos), segment: s, log: l}
+	if !sl.warm && !r.skipVerify && s.trustsAny(span{pos, end}) {
+		sl.warm = h.resident(span{pos, end}, size) // so Mapped need not ask again
+		missedCache = missedCache || !sl.warm
+	}
+	if missedCache {
+		s.noteCacheMiss(h, pos, size)
+	}
+	if err == nil && !r.skipVerify {
 		var good int64
 		if good, err = s.verify(h, pos, end, truncations); err != nil && good > pos && errors.Is(err, kerr.CorruptMessage) {
 			_ = l.failed("read", err) // this call only logs the error

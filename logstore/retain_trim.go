@@ -9,6 +9,8 @@ import (
 	"blumfeld/logstore/index"
 	"blumfeld/logstore/producer"
 	"blumfeld/logstore/vfs"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // minTrim is the minimum number of bytes that Trim frees. The new segment and the snapshots need some blocks too.
@@ -229,6 +231,10 @@ func (t trim) copyTo(dst *segment, cfg *Config, space *diskSpace) error {
 		b, err := r.next()
 		if err == io.EOF {
 			break
+		}
+		if errors.Is(err, kerr.CorruptMessage) {
+			t.forgetVerified()
+			return &damage{r.path, r.pos, err}
 		}
 		if err == nil {
 			err = dst.append(b, cfg, space)

@@ -8,12 +8,13 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/protocol/batch"
 )
 
-// A disk can return wrong bytes, but readers must never get a damaged batch. If an earlier process wrote a batch, this
-// process checks the checksum of the batch before the first reader gets the batch. Later reads usually need no check.
-// If this process wrote the batch, no check is needed, because the batch was validated before the write. So consumers
-// at the end of a log do not wait for a check.
+// A disk can return corrupt bytes, so a batch is verified when it comes from the disk: at its first read after the log
+// was loaded, and after the page cache has evicted it (see evicted.go). Fetches from the page cache verify nothing.
+// The broker's own readers act on the records, so they always verify them, with Slice.AppendVerified.
 //
 // The checksum of a batch does not cover its base offset and leader epoch. So the check also requires that offsets
 // ascend.
@@ -128,7 +129,53 @@ func (s *segment) verify(h *handle, from, to int64, truncations int) (good int64
 		if err != nil {
 			return good, err
 		}
+		from = good
 	}
+}
+
+// AppendVerified is AppendTo, and verifies the batches even if the log trusts them. The result ends before a corrupt
+// batch; if that is the first one, the error wraps kerr.CorruptMessage. Either way the log reports it as its Damage.
+func (s Slice) AppendVerified(dst []byte) ([]byte, error) {
+	all, err := s.AppendTo(dst)
+	if err != nil || s.segment == nil { // tiered storage verifies its downloads
+		return all, err
+	}
+	valid, err := validPrefix(all[len(dst):], s.end)
+	if err == nil {
+		return all, nil
+	}
+	s.segment.forgetVerified()
+	path, pos := s.segment.path(), s.pos+int64(valid)
+	corrupt := &damage{path, pos, fmt.Errorf("%s: byte %d: %w", path, pos, err)}
+	s.log.report(corrupt)
+	if valid == 0 {
+		return dst, corrupt
+	}
+	return all[:len(dst)+valid], nil
+}
+
+// validPrefix returns the size of the valid batches at the start of p, and what is wrong with the next one. Offsets
+// must ascend and stay below `end`. Like checkRange, it rejects both of two batches that are out of order.
+func validPrefix(p []byte, end int64) (int, error) {
+	previous, next := 0, int64(0)
+	for pos := 0; pos < len(p); {
+		b, _, err := batch.Next(p[pos:])
+		if err != nil {
+			return pos, err
+		}
+		if err := b.Validate(); err != nil {
+			return pos, err
+		}
+		if b.BaseOffset() < next {
+			return previous, fmt.Errorf("offset %d follows offset %d", b.BaseOffset(), next-1)
+		}
+		if b.LastOffset() >= end {
+			return pos, fmt.Errorf("last offset %d, expected below %d", b.LastOffset(), end)
+		}
+		previous, next = pos, b.LastOffset()+1
+		pos += len(b)
+	}
+	return len(p), nil
 }
 
 // checkRange reads a range and checks its batches. It returns the end of the valid batches, and the error that it found

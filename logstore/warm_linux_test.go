@@ -28,7 +28,7 @@ func TestMappedIfInPageCache(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if sl.warm {
+		if sl.segment.isWarm(sl.pos) {
 			t.Fatal("the test has written too little: the log assumes that the first records are still in the page cache")
 		}
 		want, err := sl.AppendTo(nil)

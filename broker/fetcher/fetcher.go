@@ -194,6 +194,7 @@ func (f *fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest) error {
 	f.asked.Store(nil)
 	defer answer.Release()
 	failures, err := f.session.Receive(time.Now(), answer.Body.(*kmsg.FetchResponse))
+	f.reportRejections()
 	if len(failures) > 0 { // one line for all partitions: a leader that still opens its logs can refuse thousands of partitions
 		f.Logger.Warn("cannot follow the leader", "leader", f.leaderID, "partitions", len(failures),
 			"partition", failures[0].Partition, "err", failures[0].Err)

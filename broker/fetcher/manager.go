@@ -26,6 +26,8 @@ type Options struct {
 	// Quota limits the fetches of throttled replicas (follower.replication.throttled.rate).
 	Quota  *throttle.Quota
 	Logger *slog.Logger
+	// Rejected receives the records that their leader should verify. It can be nil.
+	Rejected chan<- Rejection
 }
 
 // Manager fetches all partitions that this broker follows. It runs up to num.replica.fetchers fetchers for each leader broker.

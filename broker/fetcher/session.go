@@ -72,6 +72,7 @@ type Session struct {
 	unsaved      []*replica.Partition
 	unsavedSince time.Time
 	sizer        sizer
+	rejected     []Rejection // of the last response, without their Leader
 
 	id    int32 // 0: the leader has no session for this broker
 	epoch int32 // 0: the next request is full
@@ -308,6 +309,7 @@ type Failure struct {
 // when the pause of the partition reaches its maximum. If the leader refuses the whole request, Receive returns this error in
 // err.
 func (s *Session) Receive(now time.Time, answer *kmsg.FetchResponse) (failures []Failure, err error) {
+	s.rejected = nil
 	switch err := kerr.TypedErrorForCode(answer.ErrorCode); err {
 	case nil:
 	case kerr.FetchSessionIDNotFound, kerr.InvalidFetchSessionEpoch, kerr.FetchSessionTopicIDError:
@@ -355,6 +357,11 @@ func (s *Session) Receive(now time.Time, answer *kmsg.FetchResponse) (failures [
 			s.pause(k, p, now)
 			if pause := p.pauses.Last(); pause >= s.limits.MaxPause && before < pause {
 				failures = append(failures, Failure{p.name, err})
+			}
+			size, lasting := len(t.Partitions[j].RecordBatches), p.pauses.Last() >= s.limits.MaxPause
+			if size > 0 && suggestsCorruption(err, lasting) {
+				r := Rejection{Topic: k.topic, Partition: k.partition, Offset: asked.Offset, Bytes: size}
+				s.rejected = append(s.rejected, r)
 			}
 			p.replica = nil // open it again: the log may have been closed
 		}

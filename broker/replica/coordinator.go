@@ -53,7 +53,7 @@ func ReadBatches(ctx context.Context, log func() *logstore.Log, end int64, use f
 		if err != nil {
 			return err
 		}
-		buf, err = s.AppendTo(buf[:0])
+		buf, err = s.AppendVerified(buf[:0])
 		s.Release()
 		if err != nil {
 			return err

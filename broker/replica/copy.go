@@ -126,7 +126,7 @@ func appendNext(log, future *logstore.Log, buf []byte) ([]byte, error) {
 	if err != nil {
 		return buf, err
 	}
-	buf, err = slice.AppendTo(buf)
+	buf, err = slice.AppendVerified(buf)
 	slice.Release()
 	if err != nil {
 		return buf, err

@@ -127,7 +127,11 @@ func (l followerLog) Batches(from int64, maxBytes int) ([]byte, error) {
 		return nil, err
 	}
 	defer s.Release()
-	return s.AppendTo(nil)
+	batches, err := s.AppendVerified(nil)
+	if errors.Is(err, kerr.CorruptMessage) {
+		return nil, nil
+	}
+	return batches, err
 }
 
 // StartWith flushes the producers, because no record can rebuild them.

@@ -51,3 +51,20 @@ func TestForkedFollowerJoins(t *testing.T) {
 		})
 	}
 }
+
+// A corrupt batch of the leader differs from the follower's, which must not give up its good copy for it.
+func TestCorruptBatchIsNoFork(t *testing.T) {
+	log := openPartition(t, openDir(t, vfs.NewMem(nil)), logstore.DefaultConfig()).Log()
+	w := batch.NewBuilder()
+	w.Add(batch.Record{Value: []byte("good")})
+	_, err := log.AppendAsLeader(w.Build(), 5)
+	succeed(t, err)
+	follower := newPartition(1, "t", 0, log, 2)
+	state := metadata.PartitionState{LeaderEpoch: 5 + metadata.EpochGap, Replicas: []int32{0, 1}, ISR: []int32{0}}
+	apply(t, follower, state)
+	corrupt := slices.Concat(batchesOf(t, follower)...)
+	corrupt[17] ^= 1 // in the checksum
+	if err := follower.AppendFetched(state.LeaderEpoch, corrupt, 1, 0); err == nil || log.Offsets().LogEnd != 1 {
+		t.Errorf("the log ends at offset %d, want 1; error: %v", log.Offsets().LogEnd, err)
+	}
+}

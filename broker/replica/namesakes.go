@@ -58,7 +58,7 @@ func (p *Partition) hasStored(b batch.Batch, a Appended) (bool, error) {
 		return false, err
 	}
 	defer s.Release()
-	stored, err := s.AppendTo(nil)
+	stored, err := s.AppendVerified(nil)
 	if err != nil || len(stored) == 0 || batch.Batch(stored).Count() == 0 {
 		return sameTime, err
 	}

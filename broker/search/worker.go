@@ -137,7 +137,7 @@ func (w *worker) read(ctx context.Context, p *replica.Partition, offset int64) (
 	if err := w.reserve(ctx, int64(sl.Len())); err != nil {
 		return nil, err
 	}
-	w.buf, err = sl.AppendTo(w.buf[:0])
+	w.buf, err = sl.AppendVerified(w.buf[:0])
 	return sl.Aborted, err
 }
 
@@ -166,7 +166,7 @@ func (w *worker) searchBatches(ctx context.Context, c *chunk, aborted []logstore
 // searchBatch first searches the decompressed batch as a whole. It decodes the records only if the filter says that the batch
 // can contain a match, or if a record can have a schema.
 func (w *worker) searchBatch(ctx context.Context, c *chunk, b batch.Batch) error {
-	if b.Validate() != nil { // the disk can return wrong bytes at any time
+	if b.Validate() != nil { // AppendVerified covers only local logs
 		w.result.unreadable++
 		return nil
 	}

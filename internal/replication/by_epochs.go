@@ -237,6 +237,9 @@ func (f Follower) compareLast(records []byte) error {
 	} else if err != nil {
 		return nil // the response had no room
 	}
+	if err := theirs.Validate(); err != nil {
+		return err // a corrupt batch of the leader is no reason to truncate
+	}
 	at := f.Log.Offsets()
 	var own batch.Batch
 	if own, err = f.Log.Batches(at.LogEnd-1, 0); err != nil {

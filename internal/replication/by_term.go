@@ -137,7 +137,7 @@ func (f Follower) compareBatches(from, end int64, theirs []byte) (equalTo int64,
 			}
 		}
 		if own, whole = bytes.CutPrefix(own, b); !whole {
-			return equalTo, false, nil
+			return equalTo, false, b.Validate() // a corrupt batch of the leader is no reason to truncate
 		}
 		equalTo, theirs = b.LastOffset()+1, rest
 	}

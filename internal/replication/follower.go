@@ -10,6 +10,7 @@ import (
 	"blumfeld/broker/replica/follow"
 	"blumfeld/internal/lineage"
 	"blumfeld/logstore"
+	"blumfeld/protocol/batch"
 )
 
 // State is what a follower remembers between two answers. Each leader epoch begins with the zero value.
@@ -41,6 +42,12 @@ func (f Follower) Next() Position {
 
 // Take applies the answer to the last result of Next. If flushDue is true, the caller must flush the log before the next fetch.
 func (f Follower) Take(asked Position, a Answer) (flushDue bool, err error) {
+	if len(a.Records) > 0 {
+		// A leader sends whole batches. The log would skip one with a corrupt length as incomplete, at each fetch.
+		if _, _, err := batch.Next(a.Records); err != nil {
+			return false, fmt.Errorf("the leader's batch at offset %d: %w: %w", asked.Offset, err, kerr.CorruptMessage)
+		}
+	}
 	if asked.LastEpoch == ByTerm {
 		return f.takeByTerm(asked, a)
 	}

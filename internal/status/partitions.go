@@ -3,6 +3,7 @@ package status
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"blumfeld/admin"
@@ -39,10 +40,10 @@ func (j *judge) partitions() {
 				leaderless = append(leaderless, p)
 			case len(p.ISR) < min(j.MinISR[t.Name], expected): // as in Kafka, a partition never needs more replicas than it has
 				belowMin = append(belowMin, name(p.Place()))
-				noteOutOfSync(needed, p.Replicas, p.ISR)
+				j.noteOutOfSync(needed, p, p.Replicas)
 			case len(p.ISR) < len(replicas):
 				lagging = append(lagging, name(p.Place()))
-				noteOutOfSync(behind, replicas, p.ISR)
+				j.noteOutOfSync(behind, p, replicas)
 			case !moves && slices.Index(p.Replicas, p.Leader) > 0:
 				displaced = append(displaced, name(p.Place()))
 			}
@@ -59,10 +60,21 @@ func (j *judge) partitions() {
 	}
 }
 
-func noteOutOfSync(brokers map[int32]bool, replicas, isr []int32) {
-	for _, id := range replicas {
-		brokers[id] = brokers[id] || !slices.Contains(isr, id)
+// noteOutOfSync marks the brokers to check for a partition. Followers are not to blame if the leader's log is corrupt.
+func (j *judge) noteOutOfSync(brokers map[int32]bool, p *admin.Partition, replicas []int32) {
+	if j.leaderIsCorrupt(p) {
+		return
 	}
+	for _, id := range replicas {
+		brokers[id] = brokers[id] || !slices.Contains(p.ISR, id)
+	}
+}
+
+func (j *judge) leaderIsCorrupt(p *admin.Partition) bool {
+	isLog := func(subject string) bool { return strings.HasPrefix(subject, name(p.Place())+" ") }
+	return slices.ContainsFunc(j.Reports[p.Leader].Problems, func(f Finding) bool {
+		return f.Kind == "log_damaged" && slices.ContainsFunc(f.Subjects, isLog)
+	})
 }
 
 // outOfSync adds a problem that ends when some brokers have caught up. One that reaches most others looks well, even if it misses a leader.

@@ -8,7 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"blumfeld/broker/fetcher"
 	"blumfeld/broker/internal/readable"
+	"blumfeld/broker/peer"
 	"blumfeld/internal/kafka/rpc"
 )
 
@@ -59,18 +61,40 @@ func (m *Manager) Serve(_ context.Context, c rpc.Call, _ rpc.Rights) (any, []byt
 	return answer{Damaged: true}, nil, nil
 }
 
-// ask lets another replica read its log from an offset on.
-func (r *repair) ask(ctx context.Context, broker int32, from int64) (a answer, err error) {
-	if r.peers[broker] == nil {
-		r.peers[broker] = r.Connect(broker)
+// verifyAtLeader asks a leader to verify records that this broker has rejected. Only the leader can tell a corrupt log
+// from a fault on the way, and Serve then begins the repair there.
+func (m *Manager) verifyAtLeader(ctx context.Context, r fetcher.Rejection) {
+	q := question{r.Topic, r.Partition, r.Offset}
+	for left := r.Bytes; left > 0; left -= stepBytes / 2 { // two steps cover at least stepBytes
+		a, err := check(ctx, m.peer(r.Leader), q)
+		if err != nil || a.Damaged || a.Next >= a.End {
+			return // after an error, the next fetch is rejected again
+		}
+		q.From = a.Next
 	}
+}
+
+// ask lets another replica read its log from an offset on.
+func (r *repair) ask(ctx context.Context, broker int32, from int64) (answer, error) {
+	return check(ctx, r.peer(broker), question{r.log.TopicID(), r.log.Partition(), from})
+}
+
+// check calls Serve on another broker.
+func check(ctx context.Context, broker *peer.Peer, q question) (a answer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	_, err = rpc.New(rpc.CheckLog, 0, question{r.log.TopicID(), r.log.Partition(), from}, nil).Do(func(in kmsg.Request) (kmsg.Response, error) {
-		out, err := r.peers[broker].Do(ctx, in, in.GetVersion())
+	_, err = rpc.New(rpc.CheckLog, 0, q, nil).Do(func(in kmsg.Request) (kmsg.Response, error) {
+		out, err := broker.Do(ctx, in, in.GetVersion())
 		return out.Body, err
 	}, &a)
 	return a, err
+}
+
+func (m *Manager) peer(broker int32) *peer.Peer {
+	if m.peers[broker] == nil {
+		m.peers[broker] = m.Connect(broker)
+	}
+	return m.peers[broker]
 }
 
 // tooOld reports whether the error of `ask` comes from a version that cannot check its log.

@@ -55,6 +55,9 @@ func (m *Manager) AddFindings(v *status.Verdict, sees func(topic string) bool) {
 			continue
 		}
 		subject := fmt.Sprintf("%s on broker %d", r.name(), m.NodeID)
+		if len(m.Set.Dirs()) > 1 {
+			subject += " in " + r.log.Dir().Path()
+		}
 		if s.resume > 0 {
 			subject += fmt.Sprintf(" (offsets %d to %d)", s.from, s.resume-1)
 		}

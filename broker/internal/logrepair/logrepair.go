@@ -20,6 +20,7 @@ import (
 	"sync"
 	"time"
 
+	"blumfeld/broker/fetcher"
 	"blumfeld/broker/peer"
 	"blumfeld/broker/replica"
 	"blumfeld/controller"
@@ -42,7 +43,8 @@ type Options struct {
 	Controller *controller.Controller
 	Settings   func(*metadata.Image, *metadata.Topic) replica.Settings
 	Connect    func(broker int32) *peer.Peer
-	Damaged    <-chan struct{}                               // gets an element when the Damage of a log has changed
+	Damaged    <-chan struct{} // gets an element when the Damage of a log has changed
+	Rejected   <-chan fetcher.Rejection
 	Shed       func(p *replica.Partition, before int64) bool // deletes local records, if tiered storage has them
 	Logger     *slog.Logger
 }
@@ -79,6 +81,8 @@ func (m *Manager) Run(ctx context.Context) {
 			return
 		case <-again:
 		case <-m.opened:
+		case r := <-m.Rejected:
+			m.verifyAtLeader(ctx, r)
 		case <-m.Damaged:
 			for p := range m.Set.All() {
 				m.notice(p.Log())

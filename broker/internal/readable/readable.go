@@ -21,20 +21,28 @@ func Check(log *logstore.Log, from int64, maxBytes int) (next int64, err error) 
 	if err != nil {
 		return next, err
 	}
-	rest, err := s.AppendTo(nil)
+	rest, err := s.AppendVerified(nil)
 	if s.Release(); err != nil {
 		return next, err
 	} else if len(rest) == 0 {
 		return at.LogEnd, nil
 	}
-	for end := log.Offsets().LogEnd; len(rest) > 0; {
+	for len(rest) > 0 {
 		var b batch.Batch
-		if b, rest, err = batch.Next(rest); err != nil || b.Validate() != nil || b.LastOffset() < next || b.LastOffset() >= end {
+		b, rest, err = batch.Next(rest)
+		if err != nil || b.LastOffset() < next || hasWrongEpoch(log, b) {
 			return next, fmt.Errorf("the batch at offset %d: %w", next, kerr.CorruptMessage)
 		}
 		next = b.LastOffset() + 1
 	}
 	return next, nil
+}
+
+// hasWrongEpoch reports whether a batch contradicts the log's leader epochs. No checksum covers that field, but
+// followers reject a batch whose epoch goes back.
+func hasWrongEpoch(log *logstore.Log, b batch.Batch) bool {
+	epoch, known := log.EpochAt(b.LastOffset())
+	return known && b.LeaderEpoch() >= 0 && b.LeaderEpoch() != epoch
 }
 
 // After returns the first offset after the damaged batch at `at` from which a log can be read again, or `end` if there is none before it. The

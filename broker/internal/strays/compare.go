@@ -88,7 +88,7 @@ func compare(log *logstore.Log, q question) (a answer, err error) {
 		if err != nil {
 			return a, err
 		}
-		buf, err = slice.AppendTo(buf[:0])
+		buf, err = slice.AppendVerified(buf[:0])
 		if slice.Release(); err != nil || len(buf) < batch.HeaderSize {
 			return a, err
 		}

@@ -109,7 +109,7 @@ func read(p *replica.Partition, term Term, from Position) (Page, error) {
 	if from.Offset < purged.End && from.PurgeStamp != purged.Stamp {
 		return Page{}, errAnew
 	}
-	stored, err := got.Slice.AppendTo(nil)
+	stored, err := got.Slice.AppendVerified(nil)
 	if err != nil {
 		return Page{}, err
 	}

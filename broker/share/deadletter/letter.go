@@ -102,7 +102,7 @@ func records(ctx context.Context, p *replica.Partition, first, last int64, lacki
 			if err != nil {
 				return
 			}
-			buf, err = got.Slice.AppendTo(buf[:0])
+			buf, err = got.Slice.AppendVerified(buf[:0])
 			got.Slice.Release()
 			if err != nil || len(buf) == 0 {
 				return

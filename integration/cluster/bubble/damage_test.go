@@ -47,14 +47,20 @@ func startRotting(c *nodes, minISR string, replicas ...int32) rotting {
 	return fillRotting(c, minISR, 1000, replicas...)
 }
 
-func fillRotting(c *nodes, minISR string, size int, replicas ...int32) rotting {
+// writeRotting leaves the brokers running, so they trust the batches.
+func writeRotting(c *nodes, minISR string, size int, replicas ...int32) rotting {
 	cl := c.Client(kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(8<<20))
 	c.CreateTopicOn(cl, topic, replicas)
 	c.AlterConfig(cl, kmsg.ConfigResourceTypeTopic, topic, "min.insync.replicas", minISR)
 	for range rotRecords {
 		c.Produce(cl, topic, strings.Repeat("x", size))
 	}
-	r := rotting{nodes: c}
+	id, _ := c.Await(c.Admin, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader > 0 })
+	return rotting{c, id}
+}
+
+func fillRotting(c *nodes, minISR string, size int, replicas ...int32) rotting {
+	r := writeRotting(c, minISR, size, replicas...)
 	for _, id := range replicas {
 		r.restart(int(id) - 1)
 	}
@@ -507,5 +513,60 @@ func TestDamagedCommittedOffsets(t *testing.T) {
 		if c.Leader(offsets) != victim || len(c.strayFolders(victim)) != 1 {
 			t.Error("the first coordinator has not repaired its log")
 		}
+	})
+}
+
+// The leader serves its own writes unverified, so only the new follower notices the corruption.
+func TestDamagedSinceStartAndRejectedByFollower(t *testing.T) {
+	const inEpoch = 14
+	for name, at := range map[string]int{"checksum": inChecksum, "length": inLength, "leader epoch": inEpoch} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				nodes := newNodes(t)
+				nodes.StartAll()
+				c := writeRotting(nodes, "1", 1000, 1, 2)
+				c.flip(0, 2, at)
+				began := time.Now()
+				c.Reassign(topic, func() []int32 { return []int32{1, 2, 3} })
+				c.awaitWhole(0, 0, 2)
+				c.wantStrays(1, 0, 0)
+				if took := time.Since(began); took >= time.Minute { // an idle log is verified again anyway
+					t.Errorf("the repair took %v", took)
+				}
+			})
+		})
+	}
+}
+
+func TestDamagedSinceStartNamesTheLeadersDisk(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		nodes := newNodes(t, "log.dirs="+dataDir+",/second")
+		nodes.StartAll()
+		c := writeRotting(nodes, "1", 1000, 1, 2)
+		c.Stop(1)
+		c.Produce(c.Admin, topic, "only on the leader")
+		c.flip(0, rotRecords, inChecksum)
+		c.Start(1)
+		c.awaitAdvice(fmt.Sprintf("%s-0 on broker 1 in %s (offsets 10 to 10)", topic, dataDir))
+		for _, f := range c.problems() {
+			if strings.Contains(f.Remedy, "disk of broker 2") {
+				t.Errorf("the status blames the follower: %s", f.Remedy)
+			}
+		}
+	})
+}
+
+func TestDamagedSinceStartAndMovedToAnotherDisk(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		nodes := newNodes(t, "log.dirs="+dataDir+",/second")
+		nodes.StartAll()
+		c := writeRotting(nodes, "1", 1000, 1, 2)
+		c.flip(0, 2, inChecksum)
+		var move kadm.AlterReplicaLogDirsReq
+		move.Add("/second", kadm.TopicsSet{topic: {0: {}}})
+		_, err := kadm.NewClient(c.Admin).AlterBrokerReplicaLogDirs(t.Context(), 1, move)
+		c.Check(err)
+		wait.Until(t, "the log is replaced", func() bool { return len(c.strayFolders(0)) > 0 })
+		c.awaitWhole(0, 0)
 	})
 }

@@ -135,7 +135,7 @@ func (c *cursor) compare(run []byte, end int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, err := s.AppendTo(nil)
+	own, err := s.AppendVerified(nil)
 	if s.Release(); err != nil {
 		return nil, err
 	}

@@ -24,6 +24,7 @@ type leader struct {
 	t       *testing.T
 	p       *replica.Partition
 	store   store.Store
+	disk    *vfs.Mem
 	bucket  *buckettest.Mem
 	folder  tier.Folder
 	policy  Policy
@@ -40,7 +41,8 @@ func newLeader(t *testing.T) *leader {
 		policy: Policy{Enabled: true, Total: none, Local: Limits{-1, 1}, Within: 1000 * time.Hour},
 	}
 	now := func() time.Time { return l.now }
-	dir, err := logstore.OpenDir(vfs.NewMem(nil), "/data", logstore.DirOptions{NodeID: 1, Logger: logger, Manual: true, Now: now})
+	l.disk = vfs.NewMem(nil)
+	dir, err := logstore.OpenDir(l.disk, "/data", logstore.DirOptions{NodeID: 1, Logger: logger, Manual: true, Now: now})
 	l.must(err)
 	c := controller.New(l.store, controller.Options{NodeID: 1})
 	l.must(c.Start(t.Context()))

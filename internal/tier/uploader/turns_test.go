@@ -136,3 +136,17 @@ func TestSwitchedOffTopicNeedsNoBucket(t *testing.T) {
 	l.restartWith(l.p.Tier())
 	l.must(l.settle())
 }
+
+func TestCorruptBatchIsReportedToTheLog(t *testing.T) {
+	l := newLeader(t)
+	l.want(0, 0, 0)
+	l.write(7)
+	f, err := l.disk.Open("/data/t-0/00000000000000000003.log")
+	l.must(err)
+	defer f.Close()
+	_, err = f.WriteAt([]byte{1}, batchBytes+100)
+	l.must(err)
+	if err := l.settle(); err == nil || l.p.Log().Damage() == nil || l.p.Tier().End > 4 {
+		t.Errorf("uploaded up to %d, with the error %v; the log reports %v", l.p.Tier().End, err, l.p.Log().Damage())
+	}
+}

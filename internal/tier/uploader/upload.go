@@ -3,6 +3,7 @@ package uploader
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -42,6 +43,9 @@ func (w *epochWorker) upload(ctx context.Context, v view, m *tier.Manifest) (int
 	}
 	next, body := *m, w.gently(v, records)
 	e, err := describe(&next, body, int64(records.Len()))
+	if errors.Is(err, kerr.CorruptMessage) || errors.Is(err, io.EOF) {
+		_, _ = records.AppendVerified(nil) // makes the log report the batch, which starts its repair
+	}
 	if err != nil {
 		return 0, fmt.Errorf("the local log is damaged at offset %d: %w", next.End, err)
 	}
