@@ -146,6 +146,7 @@ func (n *node) newPartitions(live *settings.Live) *partitions {
 		// The replicas whose logs are open must follow their new leaders immediately, even while other logs are still
 		// being opened. Otherwise writes with acks=all would wait for these replicas.
 		RolesChanged: func(i *metadata.Image) { p.replication.Apply(i) },
+		HoldRemnants: true, // for package logrepair
 		Opened:       n.dirs.Inventory.Opened,
 		MaxLag:       time.Duration(config.ReplicaLagTimeMaxMs.Of(v)) * time.Millisecond,
 		Remote:       n.reader,

@@ -11,11 +11,13 @@ import (
 // queuedRejections is how many rejected fetches can wait for their verification.
 const queuedRejections = 16
 
-// addLogRepair serves the checks of logs, and adds the damaged ones to the broker's report.
+// addLogRepair serves the checks of logs and strays, and adds the damaged logs to the broker's report.
 func (n *node) addLogRepair(deps *api.Deps, live *settings.Live, rejected <-chan fetcher.Rejection) *logrepair.Manager {
+	strays := n.keepStrays(deps)
 	m := logrepair.New(logrepair.Options{
 		NodeID: deps.NodeID, Set: deps.Partitions, Controller: n.controller, Settings: live.Topic, Connect: n.cluster.Peers().Broker,
-		Damaged: n.dirs.Damaged(), Rejected: rejected, Shed: n.uploader.Shed, Logger: n.Logger,
+		Damaged: n.dirs.Damaged(), Rejected: rejected, Shed: n.uploader.Shed, Redundant: strays.Redundant,
+		Logger: n.Logger,
 	})
 	deps.Operations[rpc.CheckLog] = m.Serve
 	n.self.Checks = append(n.self.Checks, m.AddFindings)

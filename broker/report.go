@@ -29,7 +29,6 @@ func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
 		Checks: []func(*status.Verdict, selfcheck.Sees){schemas.AddFindings},
 	}
 	deps.Operations[rpc.ReportHealth] = n.self.Serve
-	n.keepStrays(deps)
 	deps.CollectClientMetrics()
 	deps.KeepEvidence()
 	serveHistories(deps)

@@ -13,7 +13,7 @@ import (
 )
 
 // keepStrays serves the calls about stray folders, and tidies up.
-func (n *node) keepStrays(deps *api.Deps) {
+func (n *node) keepStrays(deps *api.Deps) *strays.Manager {
 	live := settings.NewLive(n.Values, n.controller.Image)
 	k := &strays.Manager{
 		NodeID: deps.NodeID, Set: deps.Partitions, Connect: n.cluster.Peers().Broker, Logger: n.Logger,
@@ -23,4 +23,5 @@ func (n *node) keepStrays(deps *api.Deps) {
 	maps.Copy(deps.Operations, k.Operations())
 	start := n.controller.Image()
 	n.parts.push(background.Go(func(ctx context.Context) { k.Tidy(ctx, start) }))
+	return k
 }

@@ -37,21 +37,31 @@ func (d *Dir) StraysAmong(folders []string) (strays []Stray, err error) {
 		if !ok || len(folders) > 0 && !slices.Contains(folders, e.Name) {
 			continue
 		}
-		// A folder that cannot be read must still be named.
-		s := Stray{Folder: e.Name, Topic: tp.topic, Partition: tp.partition}
-		s.TopicID, _ = readPartitionMetadata(d.fs, path.Join(d.path, e.Name, partitionMetadataFile))
-		s.History, _ = d.readHistory(d.file(e.Name))
-		files, _ := d.fs.ReadDir(d.file(e.Name))
-		_, s.Cut = cutEnd(files)
-		for _, f := range files {
-			if strings.HasSuffix(f.Name, logSuffix) {
-				info, _ := d.fs.Stat(path.Join(d.path, e.Name, f.Name))
-				s.Bytes += info.Size
-			}
-		}
-		strays = append(strays, s)
+		strays = append(strays, d.inspect(e.Name, tp))
 	}
 	return strays, err
+}
+
+// Inspect describes a log that is not open as the stray that it would become. WalkStray accepts its folder.
+func (d *Dir) Inspect(topic string, partition int32) Stray {
+	tp := topicPartition{topic, partition}
+	return d.inspect(tp.name(), tp)
+}
+
+// inspect ignores errors, because a folder that cannot be read must still be named.
+func (d *Dir) inspect(folder string, tp topicPartition) Stray {
+	s := Stray{Folder: folder, Topic: tp.topic, Partition: tp.partition}
+	s.TopicID, _ = readPartitionMetadata(d.fs, path.Join(d.path, folder, partitionMetadataFile))
+	s.History, _ = d.readHistory(d.file(folder))
+	files, _ := d.fs.ReadDir(d.file(folder))
+	_, s.Cut = cutEnd(files)
+	for _, f := range files {
+		if strings.HasSuffix(f.Name, logSuffix) {
+			info, _ := d.fs.Stat(path.Join(d.path, folder, f.Name))
+			s.Bytes += info.Size
+		}
+	}
+	return s
 }
 
 // WalkStray calls `visit` with the header of each batch of a stray log, until an error. It fails if the folder can have further records.

@@ -88,6 +88,7 @@ func (v *Inventory) holds(s *survey, image *metadata.Image) map[replica.Key]repl
 		hold := replica.Hold{Reason: verdict.Loss.Detail, Accepted: verdict.Loss.Accepted, Discard: verdict.Discard}
 		if logs := s.facts.Replicas[i].Logs; len(logs) > 0 {
 			hold.Dir = v.dirs[logs[0].Dir].Dir
+			hold.Remnant = verdict.Discard && verdict.Loss.Cause == disks.Files
 			hold.Discard = hold.Discard || v.needsUser(image, s.replicas[i].Key) // the next leader may have less than this rest
 		}
 		holds[s.replicas[i].Key] = hold

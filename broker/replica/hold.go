@@ -18,12 +18,13 @@ type Key struct {
 
 // Hold keeps the set away from the files of a replica that has lost records, so that a user can still bring them back. The hold ends when the
 // partition has a leader: then the replica copies from this leader, or a user has elected the replica itself. The only replica of a
-// partition is held until a user accepts the loss.
+// partition is held until a user accepts the loss. See also SetOptions.HoldRemnants.
 type Hold struct {
 	Reason   string
 	Accepted bool
 	Dir      *logstore.Dir // the directory with the rest of the log; nil if there is none
 	Discard  bool          // a follower must not continue this rest, but keep it as stray
+	Remnant  bool          // the rest is a [Remnant]
 }
 
 var errHeld = errors.New("the replica has lost records")
@@ -43,12 +44,16 @@ func (s *Set) isHeld(t *metadata.Topic, partition int32) bool {
 	s.mu.RLock()
 	hold, ok := s.holds[Key{t.ID, partition}]
 	s.mu.RUnlock()
-	if state := t.Partitions[partition]; state.Copy.Awaits(s.opts.NodeID) {
+	state := t.Partitions[partition]
+	switch {
+	case !ok || state.Copy.Awaits(s.opts.NodeID):
 		return false
-	} else if len(state.Replicas) > 1 {
-		return ok && state.Leader == metadata.NoLeader
+	case len(state.Replicas) == 1:
+		return !hold.Accepted
+	case hold.Remnant && s.opts.HoldRemnants:
+		return state.Leader != s.opts.NodeID
 	}
-	return ok && !hold.Accepted
+	return state.Leader == metadata.NoLeader
 }
 
 // openFolder opens or creates the log of a replica. Only the end of a hold accepts a log that lacks records.

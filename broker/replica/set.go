@@ -51,6 +51,8 @@ type SetOptions struct {
 	Contact *Contact         // nil: the cluster has only this broker
 	Remote  Remote           // nil: records below the local start cannot be read
 	Logger  *slog.Logger
+	// HoldRemnants keeps a follower with a [Remnant] offline until ReleaseRemnant.
+	HoldRemnants bool
 }
 
 // Set is the registry of the partitions that this broker hosts. It also holds the metadata image that they serve.

@@ -26,6 +26,7 @@ type answer struct {
 	Next, End int64 // the log is readable from the question's offset up to Next, and ends at End
 	Damaged   bool  // at any place
 	Resume    int64 // the offset after its first damage; 0: not known
+	Bytes     int64 // of the whole log; 0 from an older version
 }
 
 // Serve is the handler of rpc.CheckLog.
@@ -49,7 +50,7 @@ func (m *Manager) Serve(_ context.Context, c rpc.Call, _ rpc.Rights) (any, []byt
 	if s := m.notice(log); s.stage != sound {
 		return answer{Damaged: true, Resume: s.resume}, nil, nil
 	}
-	a := answer{End: log.Offsets().LogEnd}
+	a := answer{End: log.Offsets().LogEnd, Bytes: log.Size()}
 	if a.Next, err = readable.Check(log, q.From, stepBytes); !errors.Is(err, kerr.CorruptMessage) {
 		return a, nil, err
 	}

@@ -6,23 +6,26 @@ import (
 	"maps"
 	"slices"
 
+	"blumfeld/broker/replica"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/status"
+	"blumfeld/logstore"
 )
 
 // stage says what a repair does, or waits for.
 type stage int
 
 const (
-	sound        stage = iota // the log has no damage
-	working                   // the repair needs nothing but time
-	lost                      // the log cannot be loaded, and no other replica is known to be complete
-	noCopy                    // this replica leads, and all members of the ISR have bad batches
-	noSource                  // the leader is missing, silent or damaged
-	oldLeader                 // the leader cannot check its log
-	neededNow                 // for min.insync.replicas, until another replica is in sync
-	neededAlways              // for min.insync.replicas
-	noRoom
+	sound         stage = iota // the log has no damage
+	working                    // the repair needs nothing but time
+	lost                       // the log cannot be loaded, and no other replica is known to be complete
+	noCopy                     // this replica leads, and all members of the ISR have bad batches
+	noSource                   // the leader is missing, silent or damaged
+	oldLeader                  // the leader cannot check its log
+	neededNow                  // for min.insync.replicas, until another replica is in sync
+	neededAlways               // for min.insync.replicas
+	noRoom                     // for a second copy
+	noRoomToFetch              // for the records that a remnant lacks
 	tooOften
 )
 
@@ -54,21 +57,39 @@ func (m *Manager) AddFindings(v *status.Verdict, sees func(topic string) bool) {
 		if s.stage == sound || !sees(r.log.Topic()) {
 			continue
 		}
-		subject := fmt.Sprintf("%s on broker %d", r.name(), m.NodeID)
-		if len(m.Set.Dirs()) > 1 {
-			subject += " in " + r.log.Dir().Path()
-		}
+		subject := m.subject(r.name(), r.log.Dir())
 		if s.resume > 0 {
 			subject += fmt.Sprintf(" (offsets %d to %d)", s.from, s.resume-1)
 		}
-		var one status.Findings
 		advice, commands := r.remedy(s)
-		one.Add("log_damaged", "damaged log", []string{subject}, advice, commands...)
-		if i := slices.IndexFunc(v.Problems, func(f status.Finding) bool { return f.Remedy == one[0].Remedy }); i >= 0 {
-			v.Problems[i].Subjects = append(v.Problems[i].Subjects, subject)
-		} else {
-			v.Problems = append(v.Problems, one...)
+		addFinding(v, subject, advice, commands)
+	}
+	byName := func(a, b replica.Remnant) int { return cmp.Compare(a.Folder(), b.Folder()) }
+	for _, r := range slices.SortedFunc(maps.Keys(m.remnants), byName) {
+		if s := m.remnants[r]; s != sound && sees(r.Topic) {
+			advice, commands := m.copyRemedy(s)
+			addFinding(v, m.subject(r.Folder(), r.Dir), advice, commands)
 		}
+	}
+}
+
+// subject names a log and its disk. Package status expects the partition first.
+func (m *Manager) subject(partition string, dir *logstore.Dir) string {
+	subject := fmt.Sprintf("%s on broker %d", partition, m.NodeID)
+	if len(m.Set.Dirs()) > 1 {
+		subject += " in " + dir.Path()
+	}
+	return subject
+}
+
+// addFinding groups the logs that have the same remedy.
+func addFinding(v *status.Verdict, subject, advice string, commands []status.Command) {
+	var one status.Findings
+	one.Add("log_damaged", "damaged log", []string{subject}, advice, commands...)
+	if i := slices.IndexFunc(v.Problems, func(f status.Finding) bool { return f.Remedy == one[0].Remedy }); i >= 0 {
+		v.Problems[i].Subjects = append(v.Problems[i].Subjects, subject)
+	} else {
+		v.Problems = append(v.Problems, one...)
 	}
 }
 
@@ -104,8 +125,6 @@ func (r *repair) remedy(s state) (advice string, _ []status.Command) {
 		trim := status.Trim(topic, r.log.Partition(), s.trim)
 		trim.IfGone = slices.DeleteFunc(append(trim.IfGone, replicas...), image.Active)
 		return advice + " Retention or a trim deletes the damage, together with all records before it.", append(disk, trim)
-	case noSource:
-		return "It is copied again when the partition has a leader that answers and is not damaged too.", wait
 	case oldLeader:
 		return "Finish the update: the leader's version cannot check its log. Then this one is copied again.", wait
 	case neededNow:
@@ -113,13 +132,26 @@ func (r *repair) remedy(s state) (advice string, _ []status.Command) {
 	case neededAlways:
 		return "Writes with acks=all would fail while it is copied again. Add a replica, or lower min.insync.replicas for that time.",
 			[]status.Command{run([]string{"topic", "alter"}, topic, fmt.Sprint("min.insync.replicas=", max(len(replicas)-1, 1)))}
-	case noRoom:
-		return "Its disk has no room for a second copy. Free space, or take the replica off this broker with blumfeld cluster move.", disk
 	case tooOften:
 		remove := status.Run("cluster", "strays", "delete", fmt.Sprint(me), "--yes")
 		remove.LosesRecords = true
 		return fmt.Sprintf("The partition has %d stray folders there already, so check the disk. It is copied again when they are deleted.", maxStrays),
 			append(disk, remove)
+	}
+	return r.copyRemedy(s.stage)
+}
+
+// copyRemedy is the remedy for the stages that remnants have too.
+func (m *Manager) copyRemedy(s stage) (advice string, _ []status.Command) {
+	const move = "or take the replica off this broker with blumfeld cluster move."
+	wait, disk := []status.Command{status.Wait()}, []status.Command{status.Repair(m.NodeID)}
+	switch s {
+	case noSource:
+		return "It is copied again when the partition has a leader that answers and is not damaged too.", wait
+	case noRoom:
+		return "Its disk has no room for a second copy. Free space, " + move, disk
+	case noRoomToFetch:
+		return "Its disk has no room for the missing segments. Lower the topic's retention, free space, " + move, disk
 	}
 	return "The broker examines it, and copies it again if another replica is whole.", wait
 }

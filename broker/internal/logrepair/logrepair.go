@@ -2,7 +2,7 @@
 //
 // A replica with a bad batch stays in the ISR, because its other records can be the only good ones. It only hands the leadership over. A
 // replica whose log cannot be loaded leaves at once, if another one can lead. Either gives up its log only after the leader has read all of
-// its own, and then keeps it as stray.
+// its own, and then keeps it as stray. remnant.go handles the logs that lack files at startup.
 //
 // Nothing here is stored. The cluster learns of the loss before the folder is renamed, so after a crash the start finds the old log, a
 // missing one, or a copy that must catch up.
@@ -47,6 +47,8 @@ type Options struct {
 	Rejected   <-chan fetcher.Rejection
 	Shed       func(p *replica.Partition, before int64) bool // deletes local records, if tiered storage has them
 	Logger     *slog.Logger
+	// Redundant reports whether the leader has all records of a remnant.
+	Redundant func(context.Context, replica.Remnant) (bool, error)
 }
 
 // Manager looks after the damaged logs of one broker.
@@ -54,26 +56,27 @@ type Manager struct {
 	Options
 	opened chan struct{}        // gets an element when a repair begins
 	peers  map[int32]*peer.Peer // only Run uses them
-	copies []running            // the same
+	room   room
 
-	mu      sync.Mutex // not held during I/O
-	repairs map[*logstore.Log]*repair
-}
-
-// running is a copy that may not have caught up yet.
-type running struct {
-	logstore.FoundLog
-	bytes int64 // of the damaged log
+	mu       sync.Mutex // not held during I/O
+	repairs  map[*logstore.Log]*repair
+	remnants map[replica.Remnant]stage // those whose partition has a leader
 }
 
 // New returns a Manager, which repairs nothing before Run.
 func New(o Options) *Manager {
-	return &Manager{Options: o, opened: make(chan struct{}, 1), peers: make(map[int32]*peer.Peer), repairs: make(map[*logstore.Log]*repair)}
+	return &Manager{
+		Options: o, opened: make(chan struct{}, 1), peers: make(map[int32]*peer.Peer),
+		room: room{nodeID: o.NodeID, set: o.Set}, repairs: make(map[*logstore.Log]*repair),
+	}
 }
 
 // Run works until ctx ends. Without damage it has no timer and no connection.
 func (m *Manager) Run(ctx context.Context) {
 	defer m.disconnect()
+	var replacing sync.WaitGroup
+	defer replacing.Wait()
+	replacing.Go(func() { m.replaceRemnants(ctx) }) // a comparison of a large log must not delay a handover
 	var again <-chan time.Time
 	for {
 		select {

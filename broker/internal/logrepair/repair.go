@@ -18,8 +18,6 @@ import (
 const (
 	// maxStrays of one partition end the repairs on a disk that damages each copy. Unlike a counter, they survive a restart.
 	maxStrays = 3
-	// spareBytes must be free after the copy, so that it stops no write to another partition.
-	spareBytes = 128 << 20
 	// quickBytes are copied so fast that producers bridge the time with their retries.
 	quickBytes = 16 << 20
 )
@@ -158,7 +156,7 @@ func (r *repair) copyAgain(ctx context.Context, p *replica.Partition, now metada
 		begun := running{logstore.FoundLog{Topic: p.Topic(), Partition: p.ID(), TopicID: p.TopicID()}, r.log.Size()}
 		if err = r.Set.Renew(p, func() error { return r.leave(ctx, now, false) }); err == nil {
 			r.Logger.Warn("a damaged log is kept as stray, and copied again", "partition", r.name(), "from", now.Leader)
-			r.copies = append(r.copies, begun)
+			r.room.reserve(begun)
 			r.steps.reset()
 			return working
 		}
@@ -179,7 +177,7 @@ func (r *repair) obstacle(now metadata.PartitionState) stage {
 			return neededAlways
 		}
 	}
-	if space, err := r.log.Dir().Space(); err == nil && space.Total > 0 && space.Available < size+r.promised()+spareBytes {
+	if !r.room.fits(r.log.Dir(), size) {
 		return noRoom
 	}
 	strays, _ := r.log.Dir().Strays() // a directory that cannot be read will fail the rename too
@@ -190,21 +188,6 @@ func (r *repair) obstacle(now metadata.PartitionState) stage {
 		return tooOften
 	}
 	return working
-}
-
-// promised returns the bytes that the copies of earlier repairs will still write to the directory of this log.
-func (r *repair) promised() (bytes int64) {
-	r.copies = slices.DeleteFunc(r.copies, func(c running) bool {
-		p, err := r.Set.GetByID(c.TopicID, c.Topic, c.Partition)
-		if err != nil || !slices.Contains(p.State().BeganEmpty, r.NodeID) {
-			return true
-		}
-		if log := p.Log(); log.Dir() == r.log.Dir() {
-			bytes += max(c.bytes-log.Size(), 0)
-		}
-		return false
-	})
-	return bytes
 }
 
 // leave reports the log as lost, if the partition is still in the state on which this was decided. So of two replicas that decide at the same

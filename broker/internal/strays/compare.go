@@ -36,6 +36,10 @@ type question struct {
 	Partition, LeaderEpoch int32
 	Batches                []batchDigest
 	Ends                   bool // the stray has no further batch
+	// Replacing says that the asker is a replica, and will fetch the records again. Until then it is out of sync, and the
+	// high watermark may wait for it, so the proof requires neither.
+	Replacing    bool
+	UncleanEpoch int32 // of the partition; only with Replacing
 }
 
 type answer struct {
@@ -46,6 +50,14 @@ type answer struct {
 // whole reports whether a partition has all its copies.
 func whole(p metadata.PartitionState) bool {
 	return p.Leader != metadata.NoLeader && !p.Damaged && !p.Recovering && len(p.ISR) >= len(p.Replicas)-len(p.Adding)
+}
+
+// canProve reports whether the leader of a partition in this state can answer the question.
+func (q question) canProve(p metadata.PartitionState) bool {
+	if q.Replacing {
+		return p.Leader != metadata.NoLeader && !p.Damaged && !p.Recovering
+	}
+	return whole(p)
 }
 
 func (m *Manager) serveComparison(_ context.Context, c rpc.Call, _ rpc.Rights) (any, []byte, error) {
@@ -62,7 +74,7 @@ func (m *Manager) serveComparison(_ context.Context, c rpc.Call, _ rpc.Rights) (
 		return nil, nil, err
 	}
 	a, err := compare(p.Log(), q)
-	if p.CheckLeader(q.LeaderEpoch) != nil || !whole(p.State()) {
+	if p.CheckLeader(q.LeaderEpoch) != nil || !q.canProve(p.State()) {
 		err = errLater
 	}
 	return a, nil, err
@@ -71,20 +83,26 @@ func (m *Manager) serveComparison(_ context.Context, c rpc.Call, _ rpc.Rights) (
 // compare counts the batches that are committed in a log, or that retention or compaction have removed from it.
 func compare(log *logstore.Log, q question) (a answer, err error) {
 	at := log.Offsets()
+	limit := at.HighWatermark
+	if q.Replacing {
+		limit = at.LogEnd
+	}
 	var buf []byte
 	for ; a.Found < len(q.Batches) && a.Bytes < maxBytes; a.Found++ {
 		d, last := q.Batches[a.Found], q.Ends && a.Found == len(q.Batches)-1
 		switch {
 		case d.Last >= at.LogEnd, last && q.LeaderEpoch-d.Epoch >= rebuiltGap:
 			return a, nil
-		case d.Last >= at.HighWatermark:
+		case d.Last >= limit:
 			return a, errLater
+		case d.Last < at.LogStart && q.Replacing && d.Epoch >= q.UncleanEpoch: // any follower discards such records
+			continue
 		case d.Last < at.LogStart && last: // nothing shows that the two logs were the same
 			return a, nil
 		case d.Last < at.LogStart:
 			continue
 		}
-		slice, err := log.Read(d.Last, at.HighWatermark, 0, true)
+		slice, err := log.Read(d.Last, limit, 0, true)
 		if err != nil {
 			return a, err
 		}

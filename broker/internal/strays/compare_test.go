@@ -19,11 +19,12 @@ func TestCompare(t *testing.T) {
 	other := at(1, 1)
 	other.CRC++
 	for name, c := range map[string]struct {
-		stray   []batchDigest
-		compact bool
-		epoch   int32
-		found   int
-		err     error
+		stray     []batchDigest
+		compact   bool
+		replacing bool
+		epoch     int32
+		found     int
+		err       error
 	}{
 		"the same":                             {stray: []batchDigest{at(0, 1), at(1, 1)}, found: 2},
 		"other records in the same epoch":      {stray: []batchDigest{at(0, 1), other}, compact: true, found: 1},
@@ -32,6 +33,7 @@ func TestCompare(t *testing.T) {
 		"compacted where the epoch is unknown": {stray: []batchDigest{at(4, 1)}, compact: true},
 		"another epoch":                        {stray: []batchDigest{at(5, 1)}},
 		"not committed":                        {stray: []batchDigest{at(6, 2)}, err: errLater},
+		"not committed, but fetched again":     {stray: []batchDigest{at(6, 2)}, replacing: true, found: 1},
 		"beyond the end":                       {stray: []batchDigest{at(7, 2)}},
 		"restored metadata":                    {stray: []batchDigest{at(0, 1)}, epoch: 100_001},
 	} {
@@ -45,7 +47,7 @@ func TestCompare(t *testing.T) {
 			must(log.AppendAsFollower(batch.Empty(digest.First, digest.Last, digest.Epoch)))
 		}
 		log.SetHighWatermark(6)
-		if a, err := compare(log, question{LeaderEpoch: c.epoch, Batches: c.stray, Ends: true}); a.Found != c.found || err != c.err {
+		if a, err := compare(log, question{LeaderEpoch: c.epoch, Batches: c.stray, Ends: true, Replacing: c.replacing}); a.Found != c.found || err != c.err {
 			t.Errorf("%s: %+v, %v", name, a, err)
 		}
 		must(d.Close())

@@ -8,9 +8,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"blumfeld/broker/replica"
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/lib/backoff"
+	"blumfeld/logstore"
 	"blumfeld/protocol/batch"
 )
 
@@ -40,7 +42,7 @@ func (m *Manager) Tidy(ctx context.Context, start *metadata.Image) {
 	})
 	for {
 		open = slices.DeleteFunc(open, func(s stray) bool {
-			switch err := m.prove(ctx, s); err {
+			switch err := m.prove(ctx, s, false); err {
 			case errLater:
 				return false
 			case nil:
@@ -65,8 +67,18 @@ func stateOf(img *metadata.Image, s stray) (p metadata.PartitionState, ok bool) 
 	return p, p.History == s.History
 }
 
-// prove lets the leader compare all batches of a stray with its own.
-func (m *Manager) prove(ctx context.Context, s stray) error {
+// Redundant reports whether the leader has all records of a log that this replica is about to fetch again. After an
+// error the caller can ask again.
+func (m *Manager) Redundant(ctx context.Context, r replica.Remnant) (bool, error) {
+	err := m.prove(ctx, stray{Stray: r.Dir.Inspect(r.Topic, r.Partition), dir: r.Dir}, true)
+	if errors.Is(err, errLater) || logstore.IsTransient(err) {
+		return false, err
+	}
+	return err == nil, nil
+}
+
+// prove lets the leader compare all batches of a stray with its own. If replication waits for it, it is not throttled.
+func (m *Manager) prove(ctx context.Context, s stray, replacing bool) error {
 	img := m.Set.Image()
 	if ctx.Err() != nil {
 		return errLater
@@ -75,7 +87,9 @@ func (m *Manager) prove(ctx context.Context, s stray) error {
 	if !ok {
 		return errLacks
 	}
-	if !whole(p) || len(img.AwaitedBrokers()) > 0 {
+	q := question{Topic: s.TopicID, Partition: s.Partition, LeaderEpoch: p.LeaderEpoch}
+	q.Replacing, q.UncleanEpoch = replacing, p.UncleanEpoch
+	if !q.canProve(p) || len(img.AwaitedBrokers()) > 0 {
 		return errLater
 	}
 	leader := m.Connect(p.Leader)
@@ -86,7 +100,6 @@ func (m *Manager) prove(ctx context.Context, s stray) error {
 		out, err := leader.Do(ctx, in, in.GetVersion())
 		return out.Body, err
 	}
-	q := question{Topic: s.TopicID, Partition: s.Partition, LeaderEpoch: p.LeaderEpoch}
 	ask := func() error {
 		for len(q.Batches) > 0 {
 			var a answer
@@ -97,7 +110,7 @@ func (m *Manager) prove(ctx context.Context, s stray) error {
 				return errLacks
 			}
 			q.Batches = q.Batches[a.Found:]
-			if !backoff.Sleep(ctx, time.Duration(a.Bytes)*time.Second/time.Duration(m.Rate())) {
+			if !replacing && !backoff.Sleep(ctx, time.Duration(a.Bytes)*time.Second/time.Duration(m.Rate())) {
 				return errLater
 			}
 		}
