@@ -28,12 +28,7 @@ type plan struct {
 // has the released version, it uses only everyday actions.
 func Generate(seed uint64, tiered bool) Script {
 	r := rand.New(rand.NewPCG(seed, 0))
-	setup := Setup{Nodes: []int{1, 2, 3, 3, 3, 4, 4, 5}[r.IntN(8)], Released: r.IntN(6) == 0, Tiered: tiered}
-	if setup.Released {
-		setup.Format = []int{4, 5, 0}[seed%3]
-	}
-	setup.Static = setup.Nodes >= staticVoters && r.IntN(3) == 0
-	setup.Secure = !setup.Static && r.IntN(4) == 0
+	setup := drawSetup(r, seed, tiered)
 	p, s := newPlan(setup, r), Script{Setup: setup}
 	for left := minActions + r.IntN(3); left > 0; {
 		s.Steps = append(s.Steps, p.next())
@@ -42,6 +37,16 @@ func Generate(seed uint64, tiered bool) Script {
 		}
 	}
 	return s
+}
+
+func drawSetup(r *rand.Rand, seed uint64, tiered bool) Setup {
+	setup := Setup{Nodes: []int{1, 2, 3, 3, 3, 4, 4, 5}[r.IntN(8)], Released: r.IntN(6) == 0, Tiered: tiered}
+	if setup.Released {
+		setup.Format = []int{4, 5, 0}[seed%3]
+	}
+	setup.Static = setup.Nodes >= staticVoters && r.IntN(3) == 0
+	setup.Secure = !setup.Static && r.IntN(4) == 0
+	return setup
 }
 
 func newPlan(setup Setup, r *rand.Rand) *plan {

@@ -1,13 +1,14 @@
 package operator
 
 import (
+	"math/rand/v2"
 	"reflect"
 	"strings"
 	"testing"
 )
 
 func TestGeneratedScripts(t *testing.T) {
-	used, setups := map[string]int{}, map[Setup]bool{}
+	used := map[string]int{}
 	for i := range uint64(2000) {
 		seed, tiered := i/2, i%2 == 1
 		s := Generate(seed, tiered)
@@ -17,7 +18,6 @@ func TestGeneratedScripts(t *testing.T) {
 		if len(s.Without("check").Steps) < 12 || s.Steps[len(s.Steps)-1].Action != "check" {
 			t.Fatalf("seed %d is too short, or does not end with a check:\n%v", seed, s)
 		}
-		setups[s.Setup] = true
 		for _, step := range s.Steps {
 			used[step.Action]++
 		}
@@ -27,8 +27,16 @@ func TestGeneratedScripts(t *testing.T) {
 			t.Errorf("2000 histories have %s only %d times", a.name(), used[a.name()])
 		}
 	}
-	if len(setups) != 78 {
-		t.Errorf("%d setups, want 78: %v", len(setups), setups)
+}
+
+func TestGeneratedSetups(t *testing.T) {
+	const clusters, versions = 13, 4
+	setups := map[Setup]bool{}
+	for seed := range uint64(20_000) {
+		setups[drawSetup(rand.New(rand.NewPCG(seed, 0)), seed, seed%2 == 1)] = true
+	}
+	if want := clusters * versions * 2; len(setups) != want {
+		t.Errorf("%d setups, want %d: %v", len(setups), want, setups)
 	}
 }
 
