@@ -18,3 +18,21 @@ func (l *Log) OpenTxn(producerID int64) (offset int64, ok bool) {
 	defer l.mu.Unlock()
 	return l.producers.OpenTxn(producerID)
 }
+
+// ForgetDeletedTxns forgets the open transactions whose records are all deleted. A follower must not wait for their
+// markers: a leader that has copied the log since the deletion does not know them, so it cannot rewrite a lost marker.
+func (l *Log) ForgetDeletedTxns() error {
+	start := l.logStart.Load()
+	if l.firstUndecided.Load() >= start || l.Config().Tiered { // the tier has records below the start
+		return nil
+	}
+	// Otherwise a crash could bring the records back without their transaction.
+	if err := l.SaveStart(); err != nil {
+		return err
+	}
+	return l.locked(func() error {
+		l.producers.ForgetTxnsBefore(start)
+		l.firstUndecided.Store(l.producers.FirstUndecided())
+		return nil
+	})
+}

@@ -71,9 +71,13 @@ func (p *Partition) follow(leaderEpoch int32, step func(replication.Follower) (f
 	if err == nil {
 		flushDue, err = step(p.follower())
 	}
+	if err == nil {
+		err = p.Log().ForgetDeletedTxns()
+	}
 	at := p.Log().Offsets()
 	p.following.Unlock()
-	if at.HighWatermark != before.HighWatermark || at.LogStart != before.LogStart || at.LogEnd < before.LogEnd {
+	limitMoved := at.HighWatermark != before.HighWatermark || at.LastStable != before.LastStable
+	if limitMoved || at.LogStart != before.LogStart || at.LogEnd < before.LogEnd {
 		p.waiters.notify(enoughForAll)
 	}
 	if err != nil || !flushDue {

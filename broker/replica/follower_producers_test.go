@@ -43,6 +43,30 @@ func keepsProducers(t *testing.T, written int32) {
 	}
 }
 
+// The leader may not know a transaction whose records are all deleted, so its marker may never come.
+func TestFollowerForgetsDeletedTransaction(t *testing.T) {
+	p := testPartition(t, logstore.DefaultConfig(), self, 2)
+	apply(t, p, state(2, 1, self, 2))
+	var records []byte
+	for offset := range int64(4) {
+		b := batch.NewBuilder()
+		b.BaseOffset, b.LeaderEpoch = offset, 1
+		if offset < 2 {
+			b.ProducerID, b.ProducerEpoch, b.BaseSequence, b.Transactional = 7, 0, int32(offset), true
+		}
+		records = append(records, b.Add(batch.Record{Timestamp: time.Now().UnixMilli()}).Build()...)
+	}
+	for start, want := range []int64{0, 1, 4} {
+		if err := p.AppendFetched(1, records, 4, int64(start)); err != nil {
+			t.Fatal(err)
+		}
+		records = nil
+		if got := p.Log().Offsets().LastStable; got != want {
+			t.Errorf("with the log start %d, the last stable offset is %d, want %d", start, got, want)
+		}
+	}
+}
+
 // The leader has no epochs left to compare, so a fetch at its start brings even a diverged follower into the ISR.
 func TestJoinerAsksForProducers(t *testing.T) {
 	p := testPartition(t, logstore.DefaultConfig(), self)

@@ -297,6 +297,17 @@ func (s *State) OpenTxn(producerID int64) (offset int64, ok bool) {
 	return p.txnStart, true
 }
 
+// ForgetTxnsBefore forgets the open transactions that have no record at or after an offset.
+func (s *State) ForgetTxnsBefore(offset int64) {
+	for _, t := range slices.Clone(s.openTxns) {
+		p := s.producers[t.producerID]
+		if p.n > 0 && p.batches[p.n-1].lastOffset < offset {
+			s.endTxn(p)
+			p.txnStart = -1
+		}
+	}
+}
+
 func (s *State) expired(p *producer, now int64) bool {
 	return p.txnStart < 0 && now-p.lastTimestamp >= s.settings.ExpirationMs.Load()
 }
