@@ -247,6 +247,8 @@ var allowed = map[string][]string{
 
 	"integration/search": {},
 
+	"integration/internal/powerloss": {"integration/rawclient", "protocol/batch"}, // its clients send raw requests
+
 	// sim runs several brokers in one goroutine. So it connects the parts of a broker itself, like the package broker.
 	"integration/sim": {"internal/lineage", "internal/replication", "internal/bucket", "internal/bucket/buckettest", "internal/tier", "internal/tier/catalog", "internal/tier/identity", "internal/tier/uploader", "internal/tier/reader", "broker/api", "broker/balance", "broker/cluster/member", "broker/config", "broker/fetcher", "broker/inventory", "broker/replica", "broker/throttle", "controller", "controller/liveness", "controller/metadata", "controller/store", "internal/status/degraded", "logstore", "logstore/vfs", "protocol", "protocol/batch"},
 
@@ -389,7 +391,7 @@ var allowedInTests = map[string][]string{
 	"controller/store":          {"controller/store/storetest"},
 	"controller/txn":            {"controller/etcd", "integration/script"}, // the tests measure the cost of transactions in the real store, etcd
 	"integration":               {"integration/process"},
-	"integration/node":          {"integration/namespace", "integration/process", "integration/txncheck", "integration/workload"},
+	"integration/node":          {"integration/internal/powerloss", "integration/namespace", "integration/process", "integration/txncheck", "integration/workload"},
 	"integration/operator":      {"integration/namespace"},
 	"integration/cluster":       {"broker/peer", "integration/namespace", "integration/workload", "security/certs"},
 	"logstore":                  {"integration/script"},
@@ -397,7 +399,7 @@ var allowedInTests = map[string][]string{
 	"broker/config":  {"integration/script"}, // a test holds docs/reference/properties.md
 	"broker/metrics": {"integration/script"}, // a test holds docs/reference/metrics.md
 
-	"integration/cluster/bubble": {"internal/kerberos/kerberostest", "security/jaas", "security/sasl", "internal/mirror/fence", "internal/mirror/source", "security/acl", "internal/mirror", "admin", "broker/api", "cli", "cli/call", "cli/terminal", "internal/fault", "broker/health", "broker/join", "broker/peer", "controller/metadata", "integration/members", "integration/rawclient", "internal/lib/atomicfile", "internal/kafka/rpc", "broker/replica", "internal/kafka/listoffsets", "internal/tier", "internal/status", "internal/status/survey", "internal/version", "protocol", "protocol/batch", "security/certs"},
+	"integration/cluster/bubble": {"internal/kerberos/kerberostest", "security/jaas", "security/sasl", "internal/mirror/fence", "internal/mirror/source", "security/acl", "internal/mirror", "admin", "broker/api", "cli", "cli/call", "cli/terminal", "internal/fault", "broker/health", "broker/join", "broker/peer", "controller/metadata", "integration/internal/powerloss", "integration/members", "integration/rawclient", "internal/lib/atomicfile", "internal/kafka/rpc", "broker/replica", "internal/kafka/listoffsets", "internal/tier", "internal/status", "internal/status/survey", "internal/version", "protocol", "protocol/batch", "security/certs"},
 	"integration/secure":         {"broker/console", "integration/cluster", "integration/cluster/bubble", "integration/rawclient", "protocol", "security/certs"},
 	"integration/commands":       {"admin", "cli", "cli/call", "cli/kafkatools", "cli/terminal", "integration/cluster", "integration/cluster/bubble", "integration/kafkatest", "integration/process", "internal/doctor", "internal/doctor/examine", "internal/status", "logstore/vfs", "protocol/batch", "security/certs"}, // a hanging transaction needs a batch that no client would send
 

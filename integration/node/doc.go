@@ -9,6 +9,7 @@
 //
 // Files:
 //
+//   - A power loss on ext4 changes no transaction outcome: TestPowerLoss, which needs root.
 //   - A full disk refuses records, but reads and metadata still work: TestDiskFull.
 //   - A broker does not start without its metadata, and `restore` and `recover` bring it back: metadata_test.go.
 //   - A second broker gets neither the directory nor the port: TestSecondBrokerIsRefused.

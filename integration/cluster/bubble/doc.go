@@ -11,6 +11,8 @@
 //   - when a log directory fails or is full, or a replica returns with less than it had (disk_test.go, lost_replica_test.go)
 //   - while replicas move, also away and back, and with a limited rate (reassign_test.go, catchup_test.go)
 //
+// A power loss at any sync point changes no transaction outcome, and loses no flushed record (power_test.go).
+//
 // Old state does not return:
 //
 //   - a replica that has missed compaction or deletions, and a topic that is created again (compaction_test.go, catchup_test.go, recreate_test.go)

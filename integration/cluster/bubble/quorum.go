@@ -22,6 +22,10 @@ const electionTimeout = time.Second
 type quorum struct {
 	data *store.Mem
 
+	// A test can set these before the first node starts.
+	latency     time.Duration // of each request and response
+	aroundWrite func()        // called before and after each write
+
 	mu      sync.Mutex // also guards the fields of the members
 	voters  []int
 	listed  int64 // the revision of `voters` in a joined cluster
@@ -33,7 +37,10 @@ type quorum struct {
 }
 
 func newQuorum(voters []int) *quorum {
-	return &quorum{data: store.NewMem(), voters: voters, members: map[int]*member{}, cut: map[cluster.Link]bool{}, leader: -1, changed: make(chan struct{})}
+	return &quorum{
+		data: store.NewMem(), latency: latency, aroundWrite: func() {}, voters: voters,
+		members: map[int]*member{}, cut: map[cluster.Link]bool{}, leader: -1, changed: make(chan struct{}),
+	}
 }
 
 // change changes who reaches whom. The members notice this after some time.
@@ -134,7 +141,7 @@ func (m *member) connected() bool {
 
 // await waits until a message can travel between this member and the leader.
 func (m *member) await(ctx context.Context) error {
-	backoff.Sleep(ctx, latency)
+	backoff.Sleep(ctx, m.q.latency)
 	for {
 		m.q.mu.Lock()
 		connected, changed := m.connected(), m.q.changed
@@ -165,8 +172,10 @@ func (m *member) call(ctx context.Context, request func() error) error {
 }
 
 func (m *member) Txn(ctx context.Context, conds []store.Cond, ops []store.Op) (rev int64, ok bool, err error) {
+	m.q.aroundWrite()
 	err = m.call(ctx, func() (err error) {
 		rev, ok, err = m.q.data.Txn(ctx, conds, ops)
+		m.q.aroundWrite()
 		return err
 	})
 	return rev, ok && err == nil, err
