@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"blumfeld/integration/wait"
 	"blumfeld/logstore"
 	"blumfeld/logstore/vfs"
 )
@@ -39,17 +40,17 @@ func TestNoLockHeldDuringSync(t *testing.T) {
 		t.Fatal("FlushDue is false with flush.messages=1")
 	}
 	var waiting sync.WaitGroup
-	wait := func(a Appended) {
+	flush := func(a Appended) {
 		waiting.Go(func() {
 			if err := p.waitFlushed(a); err != nil {
 				t.Error(err)
 			}
 		})
 	}
-	wait(first)
+	flush(first)
 	<-syncing
-	wait(mustAppend(t, p))
-	wait(mustAppend(t, p))
+	flush(mustAppend(t, p))
+	flush(mustAppend(t, p))
 	if r, err := p.Fetch(FetchParams{MaxBytes: 1000, ReplicaID: -1, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1}); err != nil || r.Slice.Len() == 0 {
 		t.Errorf("fetch during an fsync: %d bytes, error %v; want records", r.Slice.Len(), err)
 	} else {
@@ -71,7 +72,7 @@ func TestRecordIsVisibleAfterFlush(t *testing.T) {
 				t.Fatal(err)
 			}
 		},
-		"nobody waits":       func(*testing.T, *Partition, Appended) { time.Sleep(time.Second) },
+		"nobody waits":       func(*testing.T, *Partition, Appended) { wait.Pass(time.Second) },
 		"a new leader epoch": func(t *testing.T, p *Partition, _ Appended) { apply(t, p, state(self, 1, self)) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -93,7 +94,7 @@ func TestRecordIsVisibleAfterFlush(t *testing.T) {
 				p.Register(consumer)
 
 				exhausted.Store(true)
-				time.Sleep(time.Minute)
+				wait.Pass(time.Minute)
 				if got := p.Offsets().HighWatermark; got != 0 {
 					t.Fatalf("high watermark %d while every flush fails, want 0", got)
 				}
