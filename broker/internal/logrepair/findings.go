@@ -143,7 +143,7 @@ func (r *repair) remedy(s state) (advice string, _ []status.Command) {
 
 // copyRemedy is the remedy for the stages that remnants have too.
 func (m *Manager) copyRemedy(s stage) (advice string, _ []status.Command) {
-	const move = "or take the replica off this broker with blumfeld cluster move."
+	const move = "or take the replica off this broker with blumfeld cluster move, and delete any stray that it leaves."
 	wait, disk := []status.Command{status.Wait()}, []status.Command{status.Repair(m.NodeID)}
 	switch s {
 	case noSource:

@@ -42,6 +42,14 @@ type question struct {
 	UncleanEpoch int32 // of the partition; only with Replacing
 }
 
+// end returns the offset after the last batch of the question.
+func (q question) end() int64 {
+	if len(q.Batches) == 0 {
+		return 0
+	}
+	return q.Batches[len(q.Batches)-1].Last + 1
+}
+
 type answer struct {
 	Found int // so many of the first batches are accounted for
 	Bytes int // that the leader has read
@@ -86,6 +94,10 @@ func compare(log *logstore.Log, q question) (a answer, err error) {
 	limit := at.HighWatermark
 	if q.Replacing {
 		limit = at.LogEnd
+		// The asker will delete a durable copy, so the page cache is no proof.
+		if err := log.FlushTo(q.end()); err != nil {
+			return a, err
+		}
 	}
 	var buf []byte
 	for ; a.Found < len(q.Batches) && a.Bytes < maxBytes; a.Found++ {
@@ -97,6 +109,8 @@ func compare(log *logstore.Log, q question) (a answer, err error) {
 			return a, errLater
 		case d.Last < at.LogStart && q.Replacing && d.Epoch >= q.UncleanEpoch: // any follower discards such records
 			continue
+		case d.Last < at.LogStart && q.Replacing: // the leader may have lost them
+			return a, nil
 		case d.Last < at.LogStart && last: // nothing shows that the two logs were the same
 			return a, nil
 		case d.Last < at.LogStart:

@@ -23,6 +23,8 @@ func TestCompare(t *testing.T) {
 		compact   bool
 		replacing bool
 		epoch     int32
+		start     int64
+		unclean   int32
 		found     int
 		err       error
 	}{
@@ -34,6 +36,8 @@ func TestCompare(t *testing.T) {
 		"another epoch":                        {stray: []batchDigest{at(5, 1)}},
 		"not committed":                        {stray: []batchDigest{at(6, 2)}, err: errLater},
 		"not committed, but fetched again":     {stray: []batchDigest{at(6, 2)}, replacing: true, found: 1},
+		"expired before a replacement":         {stray: []batchDigest{at(0, 1), at(1, 1)}, replacing: true, start: 1, found: 2},
+		"lost in an unclean election":          {stray: []batchDigest{at(0, 1), at(1, 1)}, replacing: true, start: 1, unclean: 2},
 		"beyond the end":                       {stray: []batchDigest{at(7, 2)}},
 		"restored metadata":                    {stray: []batchDigest{at(0, 1)}, epoch: 100_001},
 	} {
@@ -47,8 +51,16 @@ func TestCompare(t *testing.T) {
 			must(log.AppendAsFollower(batch.Empty(digest.First, digest.Last, digest.Epoch)))
 		}
 		log.SetHighWatermark(6)
-		if a, err := compare(log, question{LeaderEpoch: c.epoch, Batches: c.stray, Ends: true, Replacing: c.replacing}); a.Found != c.found || err != c.err {
+		if c.start > 0 {
+			_, err = log.DeleteRecordsBefore(c.start)
+			must(err)
+		}
+		q := question{LeaderEpoch: c.epoch, Batches: c.stray, Ends: true, Replacing: c.replacing, UncleanEpoch: c.unclean}
+		if a, err := compare(log, q); a.Found != c.found || err != c.err {
 			t.Errorf("%s: %+v, %v", name, a, err)
+		}
+		if c.replacing && !log.IsFlushed(q.end()) {
+			t.Errorf("%s: the leader's copy is not flushed", name)
 		}
 		must(d.Close())
 	}
