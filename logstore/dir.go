@@ -249,11 +249,16 @@ func (d *Dir) removeFolder(name string) {
 	if target, err := vfs.Readlink(d.fs.FS, d.file(name)); err == nil {
 		d.logger.Warn("a deleted log was a link: its files stay, remove them to free their space", "target", target)
 	}
-	if err := d.fs.RemoveAll(d.file(name)); err != nil {
+	if d.Offline() != nil {
+		return
+	}
+	err := d.failed(name, d.syncNames()) // otherwise a crash could leave half of a log under its former name
+	if err == nil {
+		err = d.fs.RemoveAll(d.file(name))
+	}
+	if err != nil {
 		d.logger.Warn("cannot remove the folder of a deleted log", "folder", name, "err", err)
-		if IsHeld(err) {
-			d.after(heldRetryMs, func() { d.removeFolder(name) })
-		}
+		d.after(heldRetryMs, func() { d.removeFolder(name) })
 	}
 }
 

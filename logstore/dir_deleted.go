@@ -59,13 +59,11 @@ func (d *Dir) removeRenamed(names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
-	if err := d.SyncNames(); err != nil {
-		return err
-	}
+	err := d.SyncNames() // after an error, removeFolder repeats it
 	for _, name := range names {
 		d.later(func() { d.removeFolder(name) })
 	}
-	return nil
+	return err
 }
 
 // FreeName prepares the creation of a log. A folder that has its name, and another topic id or data without an id, becomes a stray.

@@ -217,7 +217,7 @@ func (d *Dir) Delete(logs ...*Log) error {
 		return errors.Join(errs...)
 	}
 	if err := d.syncNames(); err != nil {
-		return errors.Join(append(errs, renamed[0].log.failed("delete", err))...)
+		errs = append(errs, renamed[0].log.failed("delete", err)) // removeFolder repeats the sync
 	}
 	for _, r := range renamed {
 		d.after(r.log.cfg.Load().FileDeleteDelayMs, func() { d.removeFolder(r.folder) })
@@ -272,14 +272,15 @@ func (d *Dir) renameUnsynced(tp topicPartition, folder string) error {
 
 // retireLog closes a log and renames its folder. The caller must sync the directory.
 func (d *Dir) retireLog(l *Log, folder string) error {
-	if err := d.removeCleanShutdownFile(); err != nil {
-		return err
-	}
 	if !l.shut(true) {
 		return errClosed(l.tp.name())
 	}
 	l.retire()
-	if _, err := d.renameIfExists(l.path, d.file(folder)); err != nil {
+	err := d.removeCleanShutdownFile()
+	if err == nil {
+		_, err = d.renameIfExists(l.path, d.file(folder))
+	}
+	if err != nil {
 		d.mu.Lock()
 		r := d.catalog.slot(l.tp)
 		r.log, r.Files = nil, 0 // the next Open compares the folder with its record

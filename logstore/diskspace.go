@@ -45,11 +45,14 @@ const (
 	maxPreallocation = 64 << 20
 )
 
+// errSpaceUnknown is temporary: a failed query has changed no file.
+var errSpaceUnknown = errors.New("cannot query the free space")
+
 // available asks the system for the free bytes. A file system that reports no size has no limit.
 func (d *diskSpace) available() (int64, error) {
 	space, err := d.fs.Space(d.path)
 	if err != nil {
-		return 0, fmt.Errorf("free space of %s: %w: %w", d.path, err, kerr.KafkaStorageError)
+		return 0, fmt.Errorf("%s: %w: %w: %w", d.path, errSpaceUnknown, err, kerr.KafkaStorageError)
 	}
 	if !space.Known() {
 		return math.MaxInt64, nil

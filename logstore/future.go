@@ -118,8 +118,7 @@ func (d *Dir) OpenFuture(topic string, partition int32, topicID [16]byte, cfg Co
 	tp := topicPartition{topic, partition}
 	found, err := d.futures()
 	if err != nil {
-		d.fail(err)
-		return nil, d.usable()
+		return nil, d.failed(tp.name(), err)
 	}
 	d.noFutures.Store(false)
 	folder := d.suffixedFolder(tp, futureFolderSuffix)

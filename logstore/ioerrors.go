@@ -40,13 +40,16 @@ func IsTransient(err error) bool {
 	if errors.Is(err, ErrOffline) {
 		return false
 	}
+	if errors.Is(err, errSpaceUnknown) {
+		return true
+	}
 	return errors.Is(err, ErrNoSpace) || isNoSpace(err) || isOutOfDescriptors(err) || (errors.Is(err, syscall.ENOMEM) || IsHeld(err)) && !isSync(err)
 }
 
 // IsHeld reports whether an operation failed because another program has a file open. That happens only on Windows.
 func IsHeld(err error) bool { return errors.Is(err, vfs.ErrHeld) }
 
-// heldRetryMs is the time after which a deletion or a swap is repeated that has failed with IsHeld.
+// heldRetryMs is the time after which a deletion or a swap is repeated that has failed for a temporary reason.
 const heldRetryMs = 60_000
 
 // isOutOfDescriptors reports whether the process or the system has no free file descriptor.

@@ -63,10 +63,10 @@ func (l *Log) deleteOldest(now int64, n int) (int, error) {
 	return n, l.deleteExpired(segments[:n])
 }
 
-// deleteExpired is deleteFiles for retention. It tries again while another program holds a file. The caller holds mu.
+// deleteExpired is deleteFiles for retention. It tries again after a temporary error. The caller holds mu.
 func (l *Log) deleteExpired(segments []*segment) error {
 	err := l.deleteFiles(segments)
-	if IsHeld(err) {
+	if IsTransient(err) {
 		l.dir.after(heldRetryMs, func() {
 			_ = l.locked(func() error { // the first failure was reported
 				if segments[len(segments)-1].base >= (*l.segments.Load())[0].base {
@@ -122,15 +122,24 @@ func (l *Log) deleteFiles(segments []*segment) error {
 	if l.dir.space.refused.Load() {
 		delayMs = 0
 	}
+	l.removeDeletedAfter(delayMs, deletedNames)
+	return firstErr
+}
+
+// removeDeletedAfter schedules removeDeleted, and retries it after temporary errors.
+func (l *Log) removeDeletedAfter(delayMs int64, names []string) {
 	l.hold() // the removal changes the fingerprint
 	l.dir.after(delayMs, func() {
 		defer l.release()
-		// ErrNotExist means that the whole log was deleted, with all its files.
-		if err := l.removeDeleted(deletedNames); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			l.logger().Warn("the files of deleted segments are not removed", "err", l.failed("retention", err))
+		err := l.removeDeleted(names)
+		if err == nil || errors.Is(err, fs.ErrNotExist) { // or the whole log was deleted, with all its files
+			return
+		}
+		l.logger().Warn("the files of deleted segments are not removed", "err", l.failed("retention", err))
+		if IsTransient(err) {
+			l.removeDeletedAfter(heldRetryMs, names)
 		}
 	})
-	return firstErr
 }
 
 // removeDeleted removes .deleted files. Until the folder and the record are durable, their names tell the next start that nothing is lost,
@@ -155,10 +164,11 @@ func (l *Log) removeDeleted(names []string) error {
 		}
 		err = l.dir.save(l)
 	}
-	for i := 0; i < len(names) && err == nil; i++ {
-		if err := l.dir.removeIfExists(names[i]); err != nil {
-			l.logger().Warn("a file of a deleted segment cannot be removed", "file", names[i], "err", err)
-		}
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		err = errors.Join(err, l.dir.removeIfExists(name))
 	}
 	return err
 }

@@ -227,12 +227,28 @@ func (m *Member) Admit(ctx context.Context) error {
 func (m *Member) offerLogs() {
 	for m.ctx.Err() == nil {
 		changed := m.controller.Changed()
-		if m.set.Await(m.ctx, m.controller.Image().Revision()) == nil && m.controller.OfferLineages(m.ctx, m.set.RaiseStart, m.set.LogEnd, m.set.Lineage) != nil {
+		var unopened atomic.Bool
+		logEnd := func(t *metadata.Topic, partition int32) (int32, int64, bool) {
+			epoch, end, ok := m.set.LogEnd(t, partition)
+			if end < 0 {
+				unopened.Store(true)
+			}
+			return epoch, end, ok
+		}
+		if m.set.Await(m.ctx, m.controller.Image().Revision()) != nil {
+			return
+		}
+		if m.controller.OfferLineages(m.ctx, m.set.RaiseStart, logEnd, m.set.Lineage) != nil {
 			backoff.Sleep(m.ctx, 100*time.Millisecond)
 			continue
 		}
+		var retry <-chan time.Time
+		if unopened.Load() { // the log can open later, without a change of the metadata
+			retry = time.After(5 * time.Second)
+		}
 		select {
 		case <-changed:
+		case <-retry:
 		case <-m.ctx.Done():
 		}
 	}

@@ -181,6 +181,9 @@ func (s *Set) reportOpened(image *metadata.Image, work []opening) {
 
 func (s *Set) openOrCreate(o opening) (log *logstore.Log, err error) {
 	if !o.create {
+		if err := s.checkSoleLog(o); err != nil {
+			return nil, err
+		}
 		return s.openLog(o)
 	}
 	renamed := false

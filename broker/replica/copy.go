@@ -70,6 +70,10 @@ func (s *Set) copy(ctx context.Context, m *move) error {
 			if err := m.future.Flush(); err != nil {
 				return err
 			}
+			// A move is a remedy for a full disk, so it must work without the marker.
+			if err := m.partition.Log().SetReplaced(true); err != nil && !errors.Is(err, logstore.ErrNoSpace) {
+				return err
+			}
 			flushed = true
 			continue
 		}

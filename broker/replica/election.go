@@ -63,6 +63,10 @@ func (p *Partition) prepareElection(s *metadata.PartitionState) error {
 			return err
 		}
 	}
+	if err := raiseStart(p.Log(), p.start.owed.Load()); err != nil {
+		return err
+	}
+	p.start.owed.Store(0)
 	return p.repeatDeletion(s)
 }
 

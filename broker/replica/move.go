@@ -148,6 +148,7 @@ func (s *Set) runMove(ctx context.Context, tp topicPartition, m *move) {
 		return
 	}
 	resume()
+	_ = old.SetReplaced(false) // a stale marker only keeps the partition offline while a directory is offline
 	if s.ctx.Err() != nil {
 		return // the broker stops; after its next start the move continues
 	}
@@ -176,7 +177,7 @@ func (s *Set) removeOldLog(ctx context.Context, tp topicPartition, m *move, old 
 		err := m.future.Persist()
 		if err == nil {
 			m.partition.start.moved.Store(false)
-			return old.Dir().Delete(old)
+			return deleteMoved(ctx, old)
 		}
 		if m.to().Offline() == nil {
 			s.opts.Logger.Warn("cannot flush a moved log yet",
@@ -193,6 +194,16 @@ func (s *Set) removeOldLog(ctx context.Context, tp topicPartition, m *move, old 
 		}
 		return errors.Join(err, old.Dir().CloseAsStray(old))
 	}
+}
+
+// deleteMoved deletes the old log of a move, and retries after temporary errors.
+func deleteMoved(ctx context.Context, old *logstore.Log) error {
+	found := logstore.FoundLog{Topic: old.Topic(), Partition: old.Partition(), TopicID: old.TopicID()}
+	err := old.Dir().Delete(old)
+	for logstore.IsTransient(err) && backoff.Sleep(ctx, reopenInterval) {
+		err = old.Dir().DeleteFound(found)
+	}
+	return err
 }
 
 // isHosted reports whether p is still registered. It returns false if the topic was deleted.

@@ -184,6 +184,9 @@ func (p *Partition) setState(s *metadata.PartitionState, prepared bool) error {
 		p.advance(0)
 	} else {
 		p.Log().HoldPurges(math.MaxInt64) // no replica copies from a follower
+		if s.Leader != metadata.NoLeader {
+			p.start.owed.Store(0) // the leader decides where the log starts
+		}
 	}
 	if newEpoch {
 		p.progress, p.catchUpEnd = replication.State{}, 0

@@ -39,9 +39,9 @@ func (s *Set) deleteClosed(d *logstore.Dir, logs []logstore.FoundLog) {
 	}
 }
 
-// deleteLater leaves logs to Reopen, if another program has kept them from being deleted. The caller holds applyMu.
+// deleteLater leaves logs to Reopen, if their deletion has failed for a temporary reason. The caller holds applyMu.
 func (s *Set) deleteLater(d *logstore.Dir, err error, logs ...logstore.FoundLog) {
-	if logstore.IsHeld(err) {
+	if logstore.IsTransient(err) {
 		if s.undeleted == nil {
 			s.undeleted = make(map[*logstore.Dir][]logstore.FoundLog)
 		}
@@ -50,12 +50,16 @@ func (s *Set) deleteLater(d *logstore.Dir, err error, logs ...logstore.FoundLog)
 	}
 }
 
-// deleteAgain repeats only the deletion of topics: a replica that has moved away can be back. The caller holds applyMu.
+// deleteAgain repeats deletions, unless a replica that had moved away is back. The caller holds applyMu.
 func (s *Set) deleteAgain() {
 	undeleted := s.undeleted
 	s.undeleted = nil
 	for d, logs := range undeleted {
-		logs = slices.DeleteFunc(logs, func(l logstore.FoundLog) bool { return !s.wasDeleted(l.TopicID) })
+		logs = slices.DeleteFunc(logs, func(l logstore.FoundLog) bool {
+			t, exists := s.Image().TopicByID(l.TopicID)
+			movedAway := exists && !s.hosts(t, l.Partition)
+			return !movedAway && !s.wasDeleted(l.TopicID)
+		})
 		s.deleteLater(d, d.DeleteAllFound(logs), logs...)
 	}
 }
@@ -95,6 +99,7 @@ func (s *Set) remove(image *metadata.Image) {
 			} else if h.failed[n] != nil {
 				closed = append(closed, unopened{logstore.FoundLog{Topic: name, Partition: int32(n), TopicID: h.id}, h.dirs[n], s.holds[Key{h.id, int32(n)}].Discard})
 			}
+			delete(s.duplicates, Key{h.id, int32(n)})
 			delete(s.holds, Key{h.id, int32(n)})
 			h.partitions[n], h.failed[n], h.dirs[n] = nil, nil, nil
 		}

@@ -3,7 +3,7 @@ package replica
 import "blumfeld/logstore"
 
 // Reopen opens the logs that could not be opened for a temporary reason, for example because their disk was full. It also repeats
-// the deletions that another program has prevented, and the elections that have failed.
+// the deletions and the elections that have failed.
 func (s *Set) Reopen() {
 	if !s.postponed.Swap(false) {
 		return
@@ -11,6 +11,7 @@ func (s *Set) Reopen() {
 	s.applyMu.Lock()
 	defer s.applyMu.Unlock()
 	s.deleteAgain()
+	s.retryDuplicates()
 	s.retryElections()
 	s.reopenLocked(logstore.IsTransient)
 }

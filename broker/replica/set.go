@@ -79,6 +79,7 @@ type Set struct {
 	holds        map[Key]Hold                          // see Expect; guarded by mu
 	postponed    atomic.Bool                           // a step has failed that Reopen has to retry
 	undeleted    map[*logstore.Dir][]logstore.FoundLog // see deleteLater; guarded by applyMu
+	duplicates   map[Key]duplicate                     // see chooseLog; guarded by applyMu
 	// interrupted has the moves that the last stop interrupted, with their target directories.
 	interrupted map[topicPartition]*logstore.Dir
 

@@ -17,6 +17,7 @@ import (
 // startState is what a partition knows about the start of its log on disk.
 type startState struct {
 	saved   atomic.Int64                  // the start on disk is not below this offset
+	owed    atomic.Int64                  // RaiseStart has failed to reach this offset
 	moved   atomic.Bool                   // a power failure can still bring back the log in the former directory
 	changed atomic.Pointer[chan struct{}] // closed when AwaitStart must check again; nil if nobody waits
 }
@@ -141,7 +142,8 @@ func inheritStart(log, from *logstore.Log) error {
 	return raiseStart(log, from.Offsets().LogStart)
 }
 
-// RaiseStart returns the log start of a partition without a leader, after raising it to `least`. A failure must not prevent the election.
+// RaiseStart returns the log start of a partition without a leader, after raising it to `least`. A failure must not prevent the election,
+// so the replica then retries before it serves.
 func (s *Set) RaiseStart(t *metadata.Topic, partition int32, least int64) int64 {
 	p, err := s.GetByID(t.ID, t.Name, partition)
 	if err != nil || p.history != t.Partitions[partition].History {
@@ -152,7 +154,8 @@ func (s *Set) RaiseStart(t *metadata.Topic, partition int32, least int64) int64 
 		start = min(least, at.Start)
 	}
 	if err := raiseStart(p.Log(), start); err != nil {
-		s.opts.Logger.Warn("deleted records can return, because the log start cannot be saved", "topic", t.Name, "partition", partition, "err", err)
+		p.start.owed.Store(start)
+		s.opts.Logger.Warn("cannot raise the log start yet", "topic", t.Name, "partition", partition, "err", err)
 	}
 	return max(least, p.Log().Offsets().LogStart)
 }

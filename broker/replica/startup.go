@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"errors"
 	"slices"
 
 	"blumfeld/controller/metadata"
@@ -92,34 +91,6 @@ func (s *Set) assignMissing(image *metadata.Image) {
 	}
 	if lost > 0 {
 		s.opts.Logger.Error("partitions are offline: no online directory has their logs", "partitions", lost)
-	}
-}
-
-// chooseLog chooses between two logs of one partition. A kill or a crash during a move can leave two logs. The newer
-// log becomes the partition's log (see logstore/future.go). The other log is renamed as stray.
-func (s *Set) chooseLog(tp topicPartition, cfg logstore.Config, t *metadata.Topic, d *logstore.Dir) {
-	first := s.logDirs[tp]
-	a, err := first.Open(tp.topic, tp.partition, t.ID, cfg)
-	var b *logstore.Log
-	if err == nil {
-		b, err = d.Open(tp.topic, tp.partition, t.ID, cfg)
-	}
-	if err == nil {
-		ofA, _ := a.History() // an error takes the directory offline
-		ofB, _ := b.History()
-		if ofB > ofA || ofB == ofA && b.IsNewerThan(a) {
-			a, b = b, a
-		}
-		if ofA == ofB {
-			err = inheritStart(a, b)
-		}
-		err = errors.Join(err, b.Dir().CloseAsStray(b))
-		s.partitionsIn[first]--
-		s.logDirs[tp] = a.Dir()
-		s.partitionsIn[a.Dir()]++
-	}
-	if err != nil {
-		s.opts.Logger.Error("cannot choose between two logs of a partition", "topic", tp.topic, "partition", tp.partition, "dir", first.Path(), "and", d.Path(), "err", err)
 	}
 }
 
