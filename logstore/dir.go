@@ -97,7 +97,10 @@ type Dir struct {
 	mu      sync.Mutex // guards the fields below; never held during I/O
 	catalog catalog
 	claimed map[topicPartition][16]byte // see isClaimed
-	closed  bool
+	// abandoned has the paths of logs that were closed without a flush, for a deletion that has failed.
+	// They need recovery, as after a kill.
+	abandoned map[topicPartition]string
+	closed    bool
 
 	worker worker
 }
@@ -150,6 +153,7 @@ func newDir(fsys vfs.FS, name string, o DirOptions) *Dir {
 		space:     diskSpace{fs: fsys, path: name, reserved: o.ReservedBytes},
 		warmBytes: o.WarmBytes,
 		catalog:   catalog{slots: map[topicPartition]*slot{}, unsaved: map[topicPartition]change{}, dropped: map[topicPartition]int64{}},
+		abandoned: make(map[topicPartition]string),
 		claimed:   make(map[topicPartition][16]byte),
 		maxName:   maxNameBytes,
 		manyLogs:  manyLogs,

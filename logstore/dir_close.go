@@ -2,6 +2,7 @@ package logstore
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -104,6 +105,12 @@ func (d *Dir) firstUnrecovered() (folder string, err error) {
 			l.retire()
 			return l.path, nil
 		}
+	}
+	d.mu.Lock()
+	abandoned := slices.Sorted(maps.Values(d.abandoned))
+	d.mu.Unlock()
+	if len(abandoned) > 0 {
+		return abandoned[0], nil
 	}
 	if d.cleanShutdown {
 		return "", nil

@@ -127,7 +127,10 @@ func (d *Dir) openIn(folder string, tp topicPartition, topicID [16]byte, cfg Con
 // loadOpening loads a log, and ends the opening of its slot.
 func (d *Dir) loadOpening(l *Log, r *slot, folder string, whole bool) error {
 	topicID := l.topicID
-	err := l.load(d.cleanShutdown, whole)
+	d.mu.Lock()
+	_, abandoned := d.abandoned[l.tp]
+	d.mu.Unlock()
+	err := l.load(d.cleanShutdown && !abandoned, whole)
 	l.idIsRead = false
 	claims := !whole && folder == l.tp.name() && IsTransient(err)
 	if err != nil {
@@ -140,6 +143,7 @@ func (d *Dir) loadOpening(l *Log, r *slot, folder string, whole bool) error {
 	if o.err, r.opening = err, nil; err == nil {
 		r.log = l
 		delete(d.claimed, l.tp)
+		delete(d.abandoned, l.tp)
 	} else if claims {
 		d.claimed[l.tp] = topicID
 	}
@@ -284,6 +288,7 @@ func (d *Dir) retireLog(l *Log, folder string) error {
 		d.mu.Lock()
 		r := d.catalog.slot(l.tp)
 		r.log, r.Files = nil, 0 // the next Open compares the folder with its record
+		d.abandoned[l.tp] = l.path
 		d.mu.Unlock()
 		return l.failed("delete", err)
 	}
@@ -300,6 +305,7 @@ func (d *Dir) dropLog(tp topicPartition) {
 		r.log = nil
 	}
 	delete(d.claimed, tp)
+	delete(d.abandoned, tp)
 	d.catalog.drop(tp)
 }
 

@@ -212,6 +212,9 @@ func (l *Log) loadEmpty(start int64) error {
 	if err := l.markChanged(); err != nil {
 		return err
 	}
+	// A creation that has failed halfway leaves its topic id and its directory entry unsynced.
+	l.metaDirty = l.topicID != [16]byte{}
+	l.dir.namesChanged()
 	if err := l.loadEmptyLineage(start); err != nil {
 		return err
 	}

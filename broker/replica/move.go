@@ -203,7 +203,10 @@ func deleteMoved(ctx context.Context, old *logstore.Log) error {
 	for logstore.IsTransient(err) && backoff.Sleep(ctx, reopenInterval) {
 		err = old.Dir().DeleteFound(found)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return old.Dir().ExportStarts() // commits the manifest, or a log that is moved back would get its stale record
 }
 
 // isHosted reports whether p is still registered. It returns false if the topic was deleted.
