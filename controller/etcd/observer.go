@@ -5,10 +5,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"time"
 )
 
 // Raft does not tell a member why it was removed. If another disk has taken its place, two processes have one node id,
 // and this one must end. So RemoveVoter first announces a requested removal to the voter.
+
+// announcementLifetime is twice the timeout of RemoveRaftVoter. The voter does not learn that a removal has failed.
+const announcementLifetime = 30 * time.Second
 
 // AllowRemoval lets other voters remove this configured voter while it runs. The caller must then watch Removed.
 func (s *Store) AllowRemoval() { s.removable.Store(true) }
@@ -37,13 +41,15 @@ func (m *running) serveLeave(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "this voter has not started yet", http.StatusServiceUnavailable)
 		return
 	}
-	m.store.leaving.Store(true)
+	m.store.announced.Store(new(time.Now()))
 	json.NewEncoder(w).Encode(struct{}{})
 }
 
 // survivesRemoval reports whether the process continues after its member was removed.
 func (s *Store) survivesRemoval() bool {
-	return s.opts.Managed || (s.leaving.Load() && !s.replaced.Load())
+	at := s.announced.Load()
+	requested := at != nil && time.Since(*at) < announcementLifetime
+	return s.opts.Managed || (requested && !s.replaced.Load())
 }
 
 // ServeNodeID responds to NodeAt in place of a removed voter, so that a request can add the node again.

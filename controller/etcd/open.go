@@ -67,7 +67,8 @@ type Store struct {
 	replaced atomic.Bool // see watchSuccessor
 	closed   sync.Once
 
-	removable, leaving atomic.Bool // see AllowRemoval and announceRemoval
+	removable atomic.Bool               // see AllowRemoval
+	announced atomic.Pointer[time.Time] // see announceRemoval
 }
 
 // setSegmentSize sets etcd's size of log segments, which is a package variable.
