@@ -33,8 +33,36 @@ func (p *Partition) mustFlushBeforeFetch() bool {
 	if _, awaits := log.AwaitsFlush(end); awaits {
 		return true
 	}
-	isNew := slices.Contains(p.State().BeganEmpty, p.nodeID)
-	return isNew && end >= p.catchUpEnd && !log.IsFlushed(p.catchUpEnd)
+	if !p.isNew() {
+		return false
+	}
+	if p.catchUp == nil { // any fetch may reach the high watermark
+		return !log.IsFlushed(end)
+	}
+	return end >= p.catchUp.offset && !log.IsFlushed(p.catchUp.offset)
+}
+
+func (p *Partition) isNew() bool { return slices.Contains(p.State().BeganEmpty, p.nodeID) }
+
+// catchUpTarget is a recent high watermark of the leader. A replica cannot join the ISR below it.
+type catchUpTarget struct {
+	offset int64
+	at     time.Time
+}
+
+// catchUpLifetime bounds the age of the records that a new replica has not flushed when it joins. If the target moved
+// with each response, a replica under steady load would flush before each fetch, and might never catch up.
+const catchUpLifetime = 30 * time.Second
+
+// renewCatchUp takes the high watermark of a fetch response. The caller holds `following`.
+func (p *Partition) renewCatchUp(highWatermark int64) {
+	if highWatermark <= 0 || !p.isNew() {
+		return
+	}
+	now := p.now()
+	if p.catchUp == nil || now.Sub(p.catchUp.at) >= catchUpLifetime {
+		p.catchUp = &catchUpTarget{highWatermark, now}
+	}
 }
 
 // waitFlushed waits until the batch is on disk, if flush.messages asks for that. It holds no lock, so other appends can

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"blumfeld/integration/wait"
+	"blumfeld/internal/replication"
 	"blumfeld/logstore"
 	"blumfeld/logstore/vfs"
 )
@@ -124,5 +125,42 @@ func TestLogSleepsBeforeBackgroundFlush(t *testing.T) {
 		if !<-asleep {
 			t.Error("the log is awake after a flush with nothing to do")
 		}
+	})
+}
+
+func TestNewReplicaFlushesBeforeItCanJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := openDir(t, vfs.NewMem(time.Now))
+		defer d.Close()
+		p := openPartition(t, d, logstore.DefaultConfig())
+		s := state(self+1, 0, self+1)
+		s.Replicas, s.BeganEmpty = []int32{self + 1, self}, []int32{self}
+		apply(t, p, s)
+		fetchOne := func(when string, wantFlush bool, highWatermark int64) {
+			t.Helper()
+			if _, ready := p.NextFetch(); ready == wantFlush {
+				t.Errorf("%s: the fetch waits for a flush: %v, want %v", when, !ready, wantFlush)
+			}
+			wait.Pass(time.Second)
+			at, ready := p.NextFetch()
+			if !ready {
+				t.Fatalf("%s: no fetch after the flush", when)
+			}
+			b := oneRecord()
+			b.Stamp(at.Offset, 0)
+			if err := p.Take(at, replication.Answer{Records: b, HighWatermark: highWatermark}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		fetchOne("empty", false, 2)
+		fetchOne("behind", false, 3)
+		fetchOne("at the first high watermark", true, 3)
+		fetchOne("under steady load", false, 5)
+		wait.Pass(time.Minute)
+		fetchOne("behind in a long move", false, 5)
+		fetchOne("at the end of a long move", true, 6)
+		s.LeaderEpoch++
+		apply(t, p, s)
+		fetchOne("in a new leader epoch", true, 7)
 	})
 }

@@ -56,9 +56,7 @@ func (p *Partition) nextPosition(lineages bool) (next Position, ok bool) {
 // If flush.messages asks for a flush, Take returns only after it. Otherwise the next fetch would confirm batches that are not on disk.
 func (p *Partition) Take(asked Position, a replication.Answer) error {
 	return p.follow(asked.LeaderEpoch, func(f replication.Follower) (bool, error) {
-		if p.catchUpEnd <= 0 {
-			p.catchUpEnd = a.HighWatermark
-		}
+		p.renewCatchUp(a.HighWatermark)
 		return f.Take(replication.Position(asked), a)
 	})
 }

@@ -30,7 +30,7 @@ type Partition struct {
 	// change of leader first waits for this lock, and only then takes mu. So requests, which need mu, do not wait for the disk.
 	following  sync.Mutex
 	progress   replication.State // `following` guards it
-	catchUpEnd int64             // the leader's first high watermark in this epoch; `following` guards it
+	catchUp    *catchUpTarget    // nil until a new replica has one in this epoch; `following` guards it
 	silentFrom atomic.Int32      // a leader epoch, or 0; see Set.Renew
 
 	// mu guards the role. Appends and fetches hold its read lock. So a change of leader waits for them, and no append
@@ -189,7 +189,7 @@ func (p *Partition) setState(s *metadata.PartitionState, prepared bool) error {
 		}
 	}
 	if newEpoch {
-		p.progress, p.catchUpEnd = replication.State{}, 0
+		p.progress, p.catchUp = replication.State{}, nil
 		p.wake()
 	} else if changed {
 		p.waiters.notify(0)

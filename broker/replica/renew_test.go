@@ -37,6 +37,9 @@ func TestRenew(t *testing.T) {
 			}
 			s.Apply(image(t, 1, own, state(self, 0, self, 2)))
 			mustAppend(t, get())
+			if err := get().Log().Flush(); err != nil { // otherwise a replica in BeganEmpty waits for its flush
+				t.Fatal(err)
+			}
 			s.Apply(image(t, 2, own, state(2, 1, 2, self)))
 			err := s.Renew(get(), func() error {
 				if _, ok := get().NextFetch(); !ok {
