@@ -31,6 +31,8 @@ type CopyRequest struct {
 	// Final is set by a promotion. For finalFor, other requests change nothing in its partitions: they can have read the source earlier.
 	// Nothing copies its offsets again after a power loss, so even unchanged ones are written and flushed.
 	Final bool
+	// AtEnd has the partitions whose offset is the end of the copy. With Final, it also limits the group's own offset.
+	AtEnd map[TopicPartition]bool
 	// Share says that the offsets are the start offsets of a share group. With -1, share.auto.offset.reset decides.
 	Share bool
 	// Delete says that the source has no offsets for these partitions. Only copied offsets are deleted, and with the last one the group. A group
@@ -109,6 +111,9 @@ func (r *CopyRequest) handle(s *core, w *waiter[CopyResponse]) {
 			outcomes[i] = NotNow
 		case own, shares, g != nil && g.kind.hasMembers() && g.kind.subscribed(o.Topic):
 			outcomes[i] = ReadHere
+			if r.Final && !r.Delete && !inFlight[tp] {
+				records = append(records, r.finalizeKept(&stored, o, s.now)...)
+			}
 		case inFlight[tp], r.Delete && len(stored.pending) > 0: // a tombstone would delete the offset of a transaction too
 			outcomes[i] = NotNow
 		case r.Delete && !has, !r.Delete && same && !r.Final:
@@ -130,6 +135,24 @@ func (r *CopyRequest) handle(s *core, w *waiter[CopyResponse]) {
 	} else {
 		s.gather(p, answer, records)
 	}
+}
+
+// finalizeKept returns what a promotion writes for a partition that the group reads here. The stored offset can be an
+// unflushed copy, or beyond the end because a power loss has shortened the log.
+func (r *CopyRequest) finalizeKept(stored *groupOffsets, o CopiedOffset, now time.Time) []OffsetRecord {
+	tp := TopicPartition{o.Topic, o.Partition}
+	commits := stored.commitsOf(r.Group, tp)
+	if len(commits) != 1 || commits[0].ProducerID >= 0 { // a later record would override the offset of a transaction
+		return nil
+	}
+	kept := commits[0].OffsetRecord
+	if r.AtEnd[tp] && kept.Offset > o.Offset {
+		kept.Offset, kept.LeaderEpoch = o.Offset, o.LeaderEpoch
+	} else if kept.Claim != byMirror {
+		return nil
+	}
+	kept.TimeMs = now.UnixMilli()
+	return []OffsetRecord{kept}
 }
 
 // lastOwnCommit returns when a client of this cluster has last committed, in Unix milliseconds, or 0.

@@ -62,6 +62,7 @@ type entry struct {
 	Outcome   group.CopyOutcome `json:"outcome,omitempty"`
 	Share     bool              `json:"share,omitempty"`
 	Delete    bool              `json:"delete,omitempty"`
+	AtEnd     bool              `json:"at_end,omitempty"` // see group.CopyRequest
 }
 
 func newEntry(k key, p position, began int64) entry {
@@ -239,7 +240,11 @@ func (c *Coordinators) store(ctx context.Context, all []entry, final, deletions 
 	waiting := make(map[id]<-chan group.CopyResponse, len(byGroup))
 	for name, list := range byGroup {
 		in := group.CopyRequest{Group: name.group, Final: final, Share: name.share, Delete: deletions}
+		in.AtEnd = make(map[group.TopicPartition]bool)
 		for _, e := range list {
+			if e.AtEnd {
+				in.AtEnd[group.TopicPartition{Topic: e.Topic, Partition: e.Partition}] = true
+			}
 			in.Offsets = append(in.Offsets, group.CopiedOffset{Began: e.Began, OffsetToCommit: group.OffsetToCommit{
 				Topic: e.Topic, TopicID: c.topicID(e.Topic), Partition: e.Partition, Offset: e.Offset, LeaderEpoch: e.Epoch, Metadata: string(e.Metadata),
 			}})

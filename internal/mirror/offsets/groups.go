@@ -165,10 +165,17 @@ func (v *view) changes(gone []key, final, complete bool) (all []entry) {
 		all = append(all, e)
 	}
 	for k, ours := range v.here {
-		// An offset of a log that was set aside must not skip the records that come after the promotion.
 		replaced := offsetIn(v.source, k) >= 0 || deleted[k]
-		if at, known := v.Progress[k.Place]; final && !replaced && known && copyOf(v.Image, k.Place).Foreign() && ours.offset > at.End {
-			all = append(all, v.change(k, ours))
+		at, known := v.Progress[k.Place]
+		if !final || replaced || !known || !copyOf(v.Image, k.Place).Foreign() {
+			continue
+		}
+		e := v.change(k, ours)
+		// An offset of records that were lost or set aside must not skip those that come after the promotion.
+		e.AtEnd = ours.offset > at.End
+		needsFlush := v.copied[k] && !k.share // the start of a share group is flushed when it is copied
+		if e.AtEnd || needsFlush {
+			all = append(all, e)
 		}
 	}
 	for k, theirs := range v.source {
