@@ -9,7 +9,22 @@ import (
 	"blumfeld/protocol/batch"
 )
 
-// Rewind appends the result of [group.PlanRewind], and waits until it is on disk.
+// LoadForRewind is Load into a new planner.
+func (l *Log) LoadForRewind(ctx context.Context, partition, epoch int32) (*group.RewindPlanner, error) {
+	p, err := l.get(partition)
+	if err != nil {
+		return nil, err
+	}
+	planner := group.NewRewindPlanner()
+	r := reader{to: planner, topics: make(map[string]string)}
+	err = p.Replay(ctx, epoch, func(b batch.Batch) error {
+		planner.BeginBatch(b.LeaderEpoch())
+		return r.read(b)
+	})
+	return planner, err
+}
+
+// Rewind appends the result of [group.RewindPlanner.Plan], and waits until it is on disk.
 func (l *Log) Rewind(ctx context.Context, partition, epoch int32, plan []group.RewoundOffset, nowMs int64) error {
 	p, err := l.get(partition)
 	if err != nil || len(plan) == 0 {

@@ -2,9 +2,9 @@ package group
 
 import (
 	"cmp"
-	"context"
 	"maps"
 	"slices"
+	"sort"
 )
 
 // RewoundOffset is a commit that replaces one beyond the end of its log. The caller sets TimeMs.
@@ -15,34 +15,58 @@ type RewoundOffset struct {
 	position int64 // of the replaced commit
 }
 
-// PlanRewind reads a partition of the OffsetLog, and returns the commits that lower its offsets to `logEnd`. They must
-// be appended in this order, before a Coordinator loads the partition.
-func PlanRewind(
-	ctx context.Context, log OffsetLog, partition, epoch int32, logEnd func(TopicPartition) int64,
-) ([]RewoundOffset, error) {
-	table := newOffsetTable()
-	if err := log.Load(ctx, partition, epoch, table); err != nil {
-		return nil, err
-	}
-	var plan []RewoundOffset
-	for id, g := range table.groups {
-		g.partitions(func(topic string, partition int32) {
-			tp := TopicPartition{topic, partition}
-			plan = append(plan, lowerCommits(g.commitsOf(id, tp), logEnd(tp))...)
-		})
-	}
-	return plan, nil
+// RewindPlanner is an [OffsetReplay] that also knows in which leader epoch each commit was written.
+type RewindPlanner struct {
+	*offsetTable
+	epochs []epochStart
 }
 
-// lowerCommits repeats the commits from the first one beyond `end` on, so that the latest still wins.
-func lowerCommits(commits []RewoundOffset, end int64) []RewoundOffset {
-	first := slices.IndexFunc(commits, func(c RewoundOffset) bool { return c.Offset > end })
-	if first < 0 {
-		return nil
+type epochStart struct {
+	epoch int32
+	after int64 // the position of the last earlier record
+}
+
+// RewindLimit returns the highest valid offset of a commit from a leader epoch of the OffsetLog.
+type RewindLimit func(tp TopicPartition, writtenIn int32) int64
+
+// NewRewindPlanner returns a planner for one partition of the OffsetLog.
+func NewRewindPlanner() *RewindPlanner {
+	return &RewindPlanner{offsetTable: newOffsetTable(), epochs: []epochStart{{epoch: -1}}}
+}
+
+// BeginBatch sets the leader epoch of the next records.
+func (p *RewindPlanner) BeginBatch(epoch int32) {
+	if epoch != p.epochs[len(p.epochs)-1].epoch {
+		p.epochs = append(p.epochs, epochStart{epoch, p.end})
 	}
+}
+
+func (p *RewindPlanner) epochAt(position int64) int32 {
+	next := sort.Search(len(p.epochs), func(i int) bool { return p.epochs[i].after >= position })
+	return p.epochs[next-1].epoch
+}
+
+// Plan returns the commits that lower the offsets to their limits. They must be appended in this order, before a
+// Coordinator loads the partition.
+func (p *RewindPlanner) Plan(limit RewindLimit) []RewoundOffset {
+	var plan []RewoundOffset
+	for id, g := range p.groups {
+		g.partitions(func(topic string, partition int32) {
+			plan = append(plan, p.lower(g.commitsOf(id, TopicPartition{topic, partition}), limit)...)
+		})
+	}
+	return plan
+}
+
+// lower repeats the commits from the first one beyond its limit on, so that the latest still wins.
+func (p *RewindPlanner) lower(commits []RewoundOffset, limit RewindLimit) []RewoundOffset {
+	first := len(commits)
 	for i := range commits {
-		if c := &commits[i]; c.Offset > end {
+		c := &commits[i]
+		end := limit(TopicPartition{c.Topic, c.Partition}, p.epochAt(c.position))
+		if c.Offset > end {
 			c.Offset, c.LeaderEpoch = end, -1
+			first = min(first, i)
 		}
 	}
 	return commits[first:]

@@ -12,7 +12,7 @@ const noteLifetime = 24 * time.Hour
 
 // AddFindings notes the partitions whose unflushed records no other replica could restore.
 func (s *Start) AddFindings(v *status.Verdict, sees func(topic string) bool) {
-	if len(s.exposed) == 0 || s.o.Now().Sub(s.at) >= noteLifetime {
+	if len(s.losses) == 0 || s.o.Now().Sub(s.at) >= noteLifetime {
 		return
 	}
 	var user, internal []string // a long list is shortened, so the user's topics come first
@@ -33,6 +33,10 @@ func (s *Start) AddFindings(v *status.Verdict, sees func(topic string) bool) {
 	advice := fmt.Sprintf("Check the last writes before %s; flush.messages=1 prevents such a loss. "+
 		"This note ends %.0f hours later, or when the broker restarts.",
 		s.at.UTC().Format(time.RFC3339), noteLifetime.Hours())
+	if !s.rewound.Load() {
+		advice = "Consumer groups can skip new records in these partitions: stop them, and run " +
+			"`blumfeld group reset` to a time before the power loss. " + advice
+	}
 	v.Notes.Add("unclean_machine_restart", "an unclean machine restart may have lost unflushed records",
 		append(user, internal...), advice)
 }

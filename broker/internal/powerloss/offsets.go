@@ -2,6 +2,7 @@ package powerloss
 
 import (
 	"context"
+	"fmt"
 	"math"
 
 	"blumfeld/broker/offsetlog"
@@ -11,32 +12,60 @@ import (
 
 // RewindOffsets lowers the committed offsets that are beyond the end of their logs. Otherwise a group that commits no
 // leader epoch would skip the next records. It must run after the logs are open and before the coordinators start.
-// Only a single node has such a moment, in which it knows all logs and nobody writes.
+// Only a single node has such a moment, in which it knows all logs and nobody writes. Each start repeats the rewind
+// until it has succeeded.
 //
 // Deviation: Kafka keeps these offsets.
 func (s *Start) RewindOffsets(ctx context.Context) error {
-	if !s.o.Alone || len(s.exposed) == 0 {
+	if len(s.pending) == 0 {
 		return nil
 	}
+	var partitions []metadata.PartitionState
+	if t, ok := s.o.Image().Topic(metadata.ConsumerOffsetsTopic); ok {
+		partitions = t.Partitions
+	}
 	log := offsetlog.New(offsetlog.Options{Partitions: s.o.Set})
-	for partition, epoch := range s.o.Image().LedPartitions(metadata.ConsumerOffsetsTopic, s.o.NodeID) {
-		err := s.rewindPartition(ctx, log, partition, epoch)
+	complete := true
+	for partition, state := range partitions {
+		err := s.rewindPartition(ctx, log, int32(partition), state.LeaderEpoch)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if err != nil { // a full disk must not prevent the start
-			s.o.Logger.Error("cannot rewind committed offsets, so groups may skip records",
+			complete = false
+			s.o.Logger.Error("cannot rewind committed offsets, so groups may skip records; the next start retries",
 				"topic", metadata.ConsumerOffsetsTopic, "partition", partition, "err", err)
 		}
+	}
+	if complete {
+		s.clearPending()
+		s.rewound.Store(true)
 	}
 	return nil
 }
 
+// rewindPartition rewinds all offsets whose logs are available, even if it returns an error for another.
 func (s *Start) rewindPartition(ctx context.Context, log *offsetlog.Log, partition, epoch int32) error {
-	plan, err := group.PlanRewind(ctx, log, partition, epoch, s.logEnd)
+	planner, err := log.LoadForRewind(ctx, partition, epoch)
 	if err != nil {
 		return err
 	}
+	var unavailable error
+	plan := planner.Plan(func(tp group.TopicPartition, writtenIn int32) int64 {
+		limit := int64(noLimit)
+		for _, l := range s.losses {
+			if !l.follows(partition, writtenIn) {
+				continue
+			}
+			end, err := s.survivingEnd(l, tp)
+			if err != nil {
+				unavailable = fmt.Errorf("partition %s-%d: %w", tp.Topic, tp.Partition, err)
+				continue
+			}
+			limit = min(limit, end)
+		}
+		return limit
+	})
 	if err := log.Rewind(ctx, partition, epoch, plan, s.o.Now().UnixMilli()); err != nil {
 		return err
 	}
@@ -44,18 +73,30 @@ func (s *Start) rewindPartition(ctx context.Context, log *offsetlog.Log, partiti
 		s.o.Logger.Warn("a group was ahead of the log and is rewound",
 			"group", r.Group, "topic", r.Topic, "partition", r.Partition, "offset", r.Offset)
 	}
-	return nil
+	return unavailable
 }
 
-// logEnd returns the highest valid offset of a group. There is no limit if the log has lost nothing or is offline.
-func (s *Start) logEnd(tp group.TopicPartition) int64 {
+const noLimit = math.MaxInt64
+
+// survivingEnd returns where a log ended after a loss, even if it has grown since, or noLimit if it lost nothing.
+func (s *Start) survivingEnd(l loss, tp group.TopicPartition) (int64, error) {
 	t, ok := s.o.Image().Topic(tp.Topic)
-	if !ok || !s.mayHaveLost(t, tp.Partition) {
-		return math.MaxInt64
+	if !ok {
+		return noLimit, nil
+	}
+	epoch, exposed := l.lastEpoch(t, tp.Partition)
+	if !exposed {
+		return noLimit, nil
 	}
 	p, err := s.o.Set.Get(tp.Topic, tp.Partition)
-	if err != nil || p.CheckLeader(-1) != nil {
-		return math.MaxInt64
+	if err != nil {
+		return 0, err
 	}
-	return p.Offsets().LogEnd
+	if err := p.CheckLeader(-1); err != nil { // a pending election can still move the log end
+		return 0, err
+	}
+	if _, end := p.Log().EndOffsetForEpoch(epoch); end >= 0 {
+		return end, nil
+	}
+	return p.Offsets().LogEnd, nil
 }

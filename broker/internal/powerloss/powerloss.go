@@ -12,11 +12,11 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"blumfeld/broker/replica"
 	"blumfeld/controller/metadata"
-	"blumfeld/logstore"
 	"blumfeld/logstore/vfs"
 )
 
@@ -43,9 +43,10 @@ type Options struct {
 type Start struct {
 	o        Options
 	at       time.Time
-	outdated []*logstore.Dir // their files lack the current boot id
-	// exposed has the last leader epoch of each replica that may have lost records.
-	exposed map[replica.Key]int32
+	outdated []string // directories that lack the current boot id
+	pending  []string // directories with a pendingFile
+	losses   []loss
+	rewound  atomic.Bool // no committed offset refers to a lost record
 }
 
 // Detect must run before the broker registers, which begins new leader epochs.
@@ -54,55 +55,47 @@ func Detect(o Options) *Start {
 	if o.BootID == "" {
 		return s
 	}
-	lost := false
 	for _, d := range o.Set.Dirs() {
-		last, err := vfs.ReadFile(o.FS, filepath.Join(d.Path(), bootFile), maxBootBytes)
-		if string(last) == o.BootID || d.Offline() != nil {
+		if d.Offline() != nil {
 			continue
 		}
-		s.outdated = append(s.outdated, d)
-		if !d.HadCleanShutdown() && !errors.Is(err, fs.ErrNotExist) { // new directories and older versions have no file
-			lost = true
+		last, err := vfs.ReadFile(o.FS, filepath.Join(d.Path(), bootFile), maxBootBytes)
+		outdated := string(last) != o.BootID
+		if outdated {
+			s.outdated = append(s.outdated, d.Path())
+		}
+		firstRun := errors.Is(err, fs.ErrNotExist) // new directories and older versions have no file
+		lost := outdated && !firstRun && !d.HadCleanShutdown()
+		if o.Alone {
+			s.loadPending(d.Path(), lost)
+		} else if lost {
+			s.losses = []loss{newLoss(o)}
 		}
 	}
-	if lost {
+	if len(s.losses) > 0 {
 		o.Logger.Warn("the machine restarted without a clean shutdown of this broker; unflushed records may be lost")
-		s.exposed = exposedReplicas(o)
 	}
 	return s
 }
 
-func exposedReplicas(o Options) map[replica.Key]int32 {
-	epochs := make(map[replica.Key]int32)
-	for t := range o.Image().Topics() {
-		if t.Name == metadata.TransactionStateTopic || o.FlushMessages(t) == 1 { // transactions are in the store
-			continue
-		}
-		for i, p := range t.Partitions {
-			copiedAgain := p.Copy.Foreign()
-			if slices.Contains(p.Replicas, o.NodeID) && !copiedAgain {
-				epochs[replica.Key{Topic: t.ID, Partition: int32(i)}] = p.LeaderEpoch
-			}
-		}
-	}
-	return epochs
-}
-
 // mayHaveLost reports whether a partition may have lost committed records that no other replica is known to have.
 func (s *Start) mayHaveLost(t *metadata.Topic, partition int32) bool {
-	epoch, exposed := s.exposed[replica.Key{Topic: t.ID, Partition: partition}]
-	if !exposed || int(partition) >= len(t.Partitions) {
-		return false
-	}
-	return s.o.Alone || t.Partitions[partition].UncleanEpoch > epoch
+	return slices.ContainsFunc(s.losses, func(l loss) bool {
+		epoch, exposed := l.lastEpoch(t, partition)
+		return exposed && (s.o.Alone || t.Partitions[partition].UncleanEpoch > epoch)
+	})
 }
 
-// SaveBootID replaces the evidence. Call it after RewindOffsets, so that an interrupted rewind is repeated.
+// SaveBootID lets the next start tell a power loss from a kill.
 func (s *Start) SaveBootID() {
-	for _, d := range s.outdated {
-		err := vfs.WriteFileAtomic(s.o.FS, d.Path(), filepath.Join(d.Path(), bootFile), []byte(s.o.BootID))
-		if err != nil {
-			s.o.Logger.Warn("cannot save the boot id, which tells a power loss from a kill", "dir", d.Path(), "err", err)
-		}
+	for _, dir := range s.outdated {
+		s.saveBootID(dir)
+	}
+}
+
+func (s *Start) saveBootID(dir string) {
+	err := vfs.WriteFileAtomic(s.o.FS, dir, filepath.Join(dir, bootFile), []byte(s.o.BootID))
+	if err != nil {
+		s.o.Logger.Warn("cannot save the boot id, which tells a power loss from a kill", "dir", dir, "err", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -48,8 +49,10 @@ func (c *nodes) newBootID(i int) {
 }
 
 // writeBack does what the kernel can do at any time: it writes the files of a topic's first partition to the disk.
-func (c *nodes) writeBack(i int, topic string) {
-	disk, dir := c.node[i].disk, path.Join(dataDir, topic+"-0")
+func (c *nodes) writeBack(i int, topic string) { c.writeBackPartition(i, topic, 0) }
+
+func (c *nodes) writeBackPartition(i int, topic string, partition int) {
+	disk, dir := c.node[i].disk, path.Join(dataDir, fmt.Sprint(topic, "-", partition))
 	entries, err := disk.ReadDir(dir)
 	c.Check(err)
 	for _, e := range entries {
@@ -177,6 +180,72 @@ func TestCommittedOffsetAheadOfLog(t *testing.T) {
 		c.Kill(0)
 		c.Start(0)
 		c.wantStableOffset("ahead", 99)
+	})
+}
+
+// startAheadOfLog restarts a single node after a power loss, on a faulty disk. Its groups are at 10, and its log at 4.
+func startAheadOfLog(t *testing.T, fault func(*node, vfs.Op) error, groups ...string) *nodes {
+	c := startBooted(t, newSingleNode, 1)
+	c.writeFourOfTen(0)
+	for _, group := range groups {
+		c.commitWithoutEpoch(group, 10)
+	}
+	c.writeBack(0, metadata.ConsumerOffsetsTopic)
+	c.cutKeepingLeast(0, topic)
+	c.newBootID(0)
+	n := c.node[0]
+	n.inject = func(op vfs.Op) error {
+		if n.ready.Load() {
+			return nil
+		}
+		return fault(n, op)
+	}
+	c.launch(0)
+	wait.Until(t, "the start is over", func() bool { return n.ready.Load() || n.hasEnded() })
+	n.inject = nil
+	return c
+}
+
+func writesOffsets(op vfs.Op) bool {
+	inTopic := strings.Contains(op.Path, metadata.ConsumerOffsetsTopic)
+	return op.Kind == vfs.OpWrite && inTopic && strings.HasSuffix(op.Path, ".log")
+}
+
+func TestFailedRewindIsRepeated(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := startAheadOfLog(t, func(_ *node, op vfs.Op) error {
+			if writesOffsets(op) {
+				return syscall.ENOSPC
+			}
+			return nil
+		}, "idle", "active")
+		c.wantStableOffset("idle", 10)
+		c.commitWithoutEpoch("active", 10)
+		c.writeEach(1, 8)
+		c.Stop(0)
+		c.Start(0)
+		c.wantStableOffset("idle", 4)
+		c.wantStableOffset("active", 10)
+		c.Stop(0)
+		c.Start(0)
+		c.wantRestartNote()
+	})
+}
+
+func TestInterruptedRewindOnFullDiskIsRepeated(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := startAheadOfLog(t, func(n *node, op vfs.Op) error {
+			if writesOffsets(op) {
+				n.cancel()
+				return syscall.ENOSPC
+			}
+			if op.Kind == vfs.OpWrite && strings.Contains(op.Path, "broker.rewind") {
+				return syscall.ENOSPC
+			}
+			return nil
+		}, "g")
+		c.Start(0)
+		c.wantStableOffset("g", 4)
 	})
 }
 
@@ -323,6 +392,43 @@ func TestMirrorAheadOfLog(t *testing.T) {
 	}
 }
 
+func TestForcedPromotionAheadOfLog(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startMirrorPair(t, 1, 1)
+		p.topic(topic, 1, 4)
+		p.create(mirror.Spec{})
+		p.awaitCaughtUp(topic)
+		p.dst.writeBack(0, topic)
+		p.write(p.src, topic, 1, 6)
+		p.awaitCaughtUp(topic)
+		p.dst.commitWithoutEpoch("ahead", 10)
+		p.dst.commitWithoutEpoch("behind", 3)
+		offsets, _ := p.dst.image().Topic(metadata.ConsumerOffsetsTopic)
+		for partition := range offsets.Partitions {
+			p.dst.writeBackPartition(0, offsets.Name, partition)
+		}
+		p.cut()
+		p.dst.loseUnflushed(0, topic)
+		p.dst.wantStableOffset("ahead", 10)
+		p.promote(true)
+		p.dst.wantStableOffset("ahead", 4)
+		p.dst.wantStableOffset("behind", 3)
+	})
+}
+
+func TestForcedPromotionFlushesOffsets(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startMirrorPair(t, 1, 1)
+		p.topic(topic, 1, 10)
+		p.commitAt(p.src, "g", topic, 7)
+		p.create(mirror.Spec{})
+		p.awaitOffset("g", topic, 7)
+		p.promote(true)
+		p.dst.loseUnflushed(0, metadata.ConsumerOffsetsTopic)
+		p.dst.wantStableOffset("g", 7)
+	})
+}
+
 func TestReassignmentAheadOfLog(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := startBooted(t, newNodes, 1)
@@ -350,6 +456,9 @@ func (c *nodes) wantRestartNote(want ...string) {
 	for _, note := range v.Notes {
 		if note.Kind == "unclean_machine_restart" {
 			got = append(got, note.Subjects...)
+			if advised := strings.Contains(note.Remedy, "group reset"); advised != (len(c.node) > 1) {
+				c.T.Errorf("the note must advise a reset exactly if offsets are not rewound: %v", note)
+			}
 		}
 	}
 	if !slices.Equal(got, want) {

@@ -1,0 +1,64 @@
+package powerloss
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"path/filepath"
+
+	"blumfeld/logstore/vfs"
+)
+
+// A single node lists its losses in this file until it has rewound all offsets. Any content other than that JSON list
+// stands for a loss whose leader epochs are unknown.
+const (
+	pendingFile     = "broker.rewind"
+	maxPendingBytes = 256 << 20
+)
+
+// loadPending adds the losses of a directory for which a rewind is due. `lost` says that there is a new one.
+func (s *Start) loadPending(dir string, lost bool) {
+	var losses []loss
+	data, err := vfs.ReadFile(s.o.FS, filepath.Join(dir, pendingFile), maxPendingBytes)
+	if err == nil {
+		if err := json.Unmarshal(data, &losses); err != nil {
+			losses, lost = nil, true
+		}
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		s.o.Logger.Error("cannot check for a pending rewind of committed offsets", "dir", dir, "err", err)
+	}
+	if lost {
+		losses = append(losses, newLoss(s.o))
+		s.savePending(dir, losses)
+	}
+	if len(losses) > 0 {
+		s.losses = append(s.losses, losses...)
+		s.pending = append(s.pending, dir)
+	}
+}
+
+func (s *Start) savePending(dir string, losses []loss) {
+	name := filepath.Join(dir, pendingFile)
+	data, _ := json.Marshal(losses) // maps of integers cannot fail
+	err := vfs.WriteFileAtomic(s.o.FS, dir, name, data)
+	if err == nil {
+		s.saveBootID(dir) // otherwise each failed start would add the loss again
+		return
+	}
+	s.o.Logger.Warn("cannot save the leader epochs of the power loss", "dir", dir, "err", err)
+	// A rename needs neither a data block nor a file descriptor.
+	err = s.o.FS.Rename(filepath.Join(dir, bootFile), name)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.o.Logger.Error("cannot record the pending rewind of committed offsets", "dir", dir, "err", err)
+	}
+}
+
+// clearPending needs no sync, because a repeated rewind changes nothing.
+func (s *Start) clearPending() {
+	for _, dir := range s.pending {
+		err := s.o.FS.Remove(filepath.Join(dir, pendingFile))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			s.o.Logger.Warn("cannot remove the file of a completed rewind", "dir", dir, "err", err)
+		}
+	}
+}
