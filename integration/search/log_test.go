@@ -2,6 +2,7 @@ package search
 
 import (
 	"encoding/binary"
+	"hash/crc32"
 	"math"
 	"slices"
 
@@ -94,22 +95,31 @@ func (l *log) ownEpochs() *epoch.Cache {
 	return l.epochs
 }
 
-// encode returns a batch header for each record, with the value as its checksum.
+// encode returns a batch header for each record, with the value as its base sequence.
 func (s *segment) encode(from, to int64) []byte {
 	run := make([]byte, (to-from)*batch.HeaderSize)
 	for i, r := range s.records[from:to] {
-		b := run[i*batch.HeaderSize:]
-		binary.BigEndian.PutUint64(b, uint64(from)+uint64(i))
-		binary.BigEndian.PutUint32(b[8:], batch.HeaderSize-12)
-		binary.BigEndian.PutUint32(b[12:], uint32(r.epoch))
-		b[16], b[20] = batch.Magic, r.value
+		r.encode(run[i*batch.HeaderSize:][:batch.HeaderSize], from+int64(i))
 	}
 	return run
 }
 
+func (r record) encode(b batch.Batch, offset int64) {
+	b.Stamp(offset, r.epoch)
+	binary.BigEndian.PutUint32(b[8:], batch.HeaderSize-12)
+	b[16], b[56] = batch.Magic, r.value
+	binary.BigEndian.PutUint32(b[17:], crc32.Checksum(b[21:], crc32.MakeTable(crc32.Castagnoli)))
+}
+
+func (r record) crc() uint32 {
+	b := make(batch.Batch, batch.HeaderSize)
+	r.encode(b, 0)
+	return b.CRC()
+}
+
 func decode(run []byte) (records []record) {
 	for b := range slices.Chunk(batch.Batch(run), batch.HeaderSize) {
-		records = append(records, record{b.LeaderEpoch(), byte(b.CRC())})
+		records = append(records, record{b.LeaderEpoch(), byte(b.BaseSequence())})
 	}
 	return records
 }

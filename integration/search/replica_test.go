@@ -171,7 +171,7 @@ func (w *world) upload(id int32) {
 	w.release(&b.segment, 0, b.end)
 	last := b.records[b.end-1]
 	b.pointer = tier.Pointer{Stamp: tier.Stamp{LeaderEpoch: 1}, Summary: tier.Summary{
-		Span: tier.Span{End: b.end}, LastEpoch: last.epoch, LastCRC: uint32(last.value), Lineage: n.Lineage().Lineage.Before(b.end),
+		Span: tier.Span{End: b.end}, LastEpoch: last.epoch, LastCRC: last.crc(), Lineage: n.Lineage().Lineage.Before(b.end),
 	}}
 	w.bucket, w.meta = &b, &image{w.meta.PartitionState, w.meta.format, &b.pointer}
 	w.learn(id)
