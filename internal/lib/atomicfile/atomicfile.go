@@ -50,8 +50,12 @@ func ReplaceWith[F File](fsys FS[F], name, tmp string, f F, fill func() error) e
 	if err == nil {
 		err = f.Sync()
 	}
-	if err = errors.Join(err, f.Close()); err != nil {
+	closeErr := f.Close()
+	if err != nil {
 		return err
+	}
+	if closeErr != nil {
+		return closeErr
 	}
 	return fsys.Rename(tmp, name)
 }
