@@ -71,7 +71,7 @@ func compareLogs(tp topicPartition, cfg logstore.Config, id TopicID, dirs [2]*lo
 	if err := inheritStart(newer, older); err != nil {
 		return nil, nil, err
 	}
-	return newer, older, newer.SaveStart() // an earlier attempt may have raised the start only in memory
+	return newer, older, nil
 }
 
 // retryDuplicates repeats the comparisons that have failed. The caller holds applyMu.

@@ -163,6 +163,8 @@ func (s *Set) RaiseStart(t *metadata.Topic, partition int32, least int64) int64 
 func raiseStart(log *logstore.Log, start int64) error {
 	own := log.Offsets()
 	switch {
+	case start > 0 && start == own.LogStart: // an earlier attempt may have raised it only in memory
+		return log.SaveStart()
 	case start <= own.LogStart:
 		return nil
 	case start > own.LogEnd:
