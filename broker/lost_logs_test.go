@@ -165,6 +165,51 @@ func testOldCopyOfADirectory(t *testing.T) {
 	}
 }
 
+// A crash at the end of a move has left the old log, and then the target disk is not mounted.
+func TestTargetOfMoveIsMissing(t *testing.T) {
+	const dirs, reason = "/one,/two", "a move may have left the newest records"
+	for name, mountAgain := range map[string]bool{"mounted again": true, "loss accepted": false} {
+		bubble(t, name, func(t *testing.T) {
+			s := newRestarts(t)
+			r := s.start(dirs)
+			moved := s.fill(r)
+			s.end(r)
+			folder := fmt.Sprint("/t-", moved)
+			check(t, s.disk.MkdirAll("/one"+folder))
+			id, err := vfs.ReadFile(s.disk.FS, "/two"+folder+"/partition.metadata", 1<<10)
+			check(t, err)
+			files := map[string][]byte{"partition.metadata": id, "00000000000000000000.log": nil, "replaced-by-move": nil}
+			for file, contents := range files {
+				check(t, vfs.ReplaceFile(s.disk.FS, "/one"+folder+"/"+file, contents))
+			}
+			s.rename("/two", "/unmounted")
+			for range 2 {
+				r = s.start(dirs)
+				got := r.dial().codes("t", moved)
+				if got != "produce 56 fetch 56 list 56" || !strings.Contains(r.logs.String(), reason) {
+					t.Fatalf("the error codes are %s, want an offline partition; the log has:\n%s", got, r.logs.String())
+				}
+				s.end(r)
+			}
+
+			if mountAgain {
+				s.remove("/two")
+				s.rename("/unmounted", "/two")
+			} else {
+				s.acceptLoss(dirs, folder[1:])
+			}
+			r = s.start(dirs)
+			if got := r.dial().hasRecord(moved); got != mountAgain {
+				t.Errorf("the partition has its record: %t, want %t", got, mountAgain)
+			}
+			s.end(r)
+			if got := s.start(dirs).dial().codes("t", moved); got != "produce 0 fetch 0 list 0" {
+				t.Errorf("the error codes are %s, want none", got)
+			}
+		})
+	}
+}
+
 // A disk is missing at several starts, each time with another empty directory in its place. A topic is created meanwhile.
 func TestDiskMissingTwice(t *testing.T) { synctest.Test(t, testDiskMissingTwice) }
 

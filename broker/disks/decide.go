@@ -142,6 +142,10 @@ func (d Decision) verdictOfLogs(f Facts, r Replica) (v Verdict) {
 	if r.Loss.Cause == Rebuilt {
 		return Verdict{State: Lost, Loss: r.Loss, Discard: true}
 	}
+	directoryMissing := d.Missing != "" || r.Loss.Cause == Directory
+	if len(r.Logs) == 1 && r.Logs[0].Replaced && directoryMissing {
+		return lost(Directory, "a move may have left the newest records in a log directory that is missing")
+	}
 	v.State = Whole
 	for _, l := range r.Logs {
 		switch {

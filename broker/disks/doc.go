@@ -26,6 +26,7 @@
 //	only logs in Old directories, or in Returned ones that its partition   Lost: OldCopy
 //	  has not waited for
 //	a log that restore or recover has found short                          Lost: Rebuilt
+//	only the source of a move, and a directory is or was missing           Lost: Directory
 //	a log that cannot be checked now                                       Unknown
 //	a log that lacks flushed records                                       Lost: Files
 //	a log                                                                  Whole

@@ -37,6 +37,7 @@ type Log struct {
 	Lacks     string // what the log lacks of its flushed records; "" if nothing
 	Prefix    bool   // it lacks only its end
 	Old       bool   // an earlier start has found that this folder is an old copy
+	Replaced  bool   // a move may have replaced it with a log in another directory
 }
 
 // Cause is the reason for a loss. Its text is stored in the directories.

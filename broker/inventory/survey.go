@@ -59,6 +59,7 @@ func (v *Inventory) survey(image *metadata.Image, o Opening) *survey {
 		r := &s.facts.Replicas[i]
 		r.Logs = slices.DeleteFunc(r.Logs, func(l disks.Log) bool { return s.facts.Dirs[l.Dir].Offline })
 	}
+	s.findReplaced(v.dirs)
 	s.Decision = disks.Decide(s.facts)
 	for i, p := range s.replicas {
 		if s.Replicas[i].State == disks.Lost && p.topic.Partitions[p.Partition].Copy.Awaits(v.o.NodeID) { // the evidence is about a former history
@@ -86,6 +87,23 @@ func (s *survey) addReplicas(image *metadata.Image, me int32) {
 				s.replicas = append(s.replicas, place{key, t})
 				s.facts.Replicas = append(s.facts.Replicas, disks.Replica{Awaited: slices.Contains(p.Awaited, me)})
 			}
+		}
+	}
+}
+
+// findReplaced notes which logs a move may have replaced. That matters only while a registered directory is absent.
+func (s *survey) findReplaced(dirs []*directory) {
+	absent := func(known metadata.Directory) bool {
+		return !slices.ContainsFunc(dirs, func(d *directory) bool { return d.id == known.ID })
+	}
+	if !slices.ContainsFunc(s.facts.Registered, absent) {
+		return
+	}
+	for i, p := range s.replicas {
+		for k := range s.facts.Replicas[i].Logs {
+			log := &s.facts.Replicas[i].Logs[k]
+			replaced, err := dirs[log.Dir].Replaced(p.topic.Name, p.Partition)
+			log.Replaced = replaced || err != nil
 		}
 	}
 }

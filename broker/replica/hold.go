@@ -75,6 +75,9 @@ func (s *Set) openFolder(o opening) (*logstore.Log, error) {
 		}
 	}
 	log, err := open(o.topic.Name, o.partition, o.topic.ID, o.settings.Log)
+	if hold.Dir != nil && err == nil {
+		err = log.SetReplaced(false) // from now on, this is the replica's newest log
+	}
 	if ok && err == nil {
 		s.mu.Lock()
 		delete(s.holds, key)

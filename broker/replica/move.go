@@ -148,7 +148,7 @@ func (s *Set) runMove(ctx context.Context, tp topicPartition, m *move) {
 		return
 	}
 	resume()
-	_ = old.SetReplaced(false) // a stale marker only keeps the partition offline while a directory is offline
+	_ = old.SetReplaced(false) // a stale marker only keeps the partition offline while a directory is offline or missing
 	if s.ctx.Err() != nil {
 		return // the broker stops; after its next start the move continues
 	}
