@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/controller/shard"
-	"blumfeld/controller/store"
 )
 
 // batch is one task of the Loop's writer:
@@ -41,12 +40,11 @@ type unconfirmed struct {
 // add adds the change of t and returns true, or returns false if the batch has no room. An empty batch has room for
 // every change.
 func (b *batch) add(t *txn) bool {
-	op := store.Delete(t.key)
-	if t.change.meta != nil {
-		op = store.Put(t.key, t.change.meta.encode())
-	}
-	if !b.txn.Add(t.p.owner, op) {
+	if !b.txn.Add(t.p.owner, t.writeOps()...) {
 		return false
+	}
+	if t.change.meta != nil {
+		t.storedArchive = t.change.meta.archive.version // after a failed write, the id is read again
 	}
 	b.entries = append(b.entries, entry{t, t.change.lazy})
 	return true

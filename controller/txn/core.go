@@ -22,6 +22,8 @@ type txn struct {
 	change *persist // the change to store; nil: none
 	inLazy bool     // the id is in core.lazy
 	alarm  shard.Alarm[*txn]
+
+	storedArchive int // archive.version of the last write
 }
 
 // core owns the transactional ids of all partitions that this process coordinates. It never waits for the store: another goroutine

@@ -4,25 +4,25 @@ import "blumfeld/internal/decision"
 
 // This file decides how long a machine keeps the decisions of its past transactions.
 //
-// Invariant: a decision leaves the record only after its markers are durable. Markers are not flushed one by one, so a
+// Invariant: a decision is dropped only after its markers are durable. Markers are not flushed one by one, so a
 // machine asks for a flush in three cases:
 //
-//   - Its record has grown. The flush runs in the background.
-//   - Its record would not fit into the store. The transaction completes after the flush.
+//   - It has many decisions. The flush runs in the background.
+//   - They would not fit into one write. The transaction completes after the flush.
 //   - The transactional id has expired. It is removed after the flush.
 
 const (
-	// spareDecisions is how many ranges a record can have beyond those of two transactions before a flush is due.
-	spareDecisions = 128
-	// maxDecisionBytes is what maxPartitionBytes and the longest key leave of a transaction of the store.
-	maxDecisionBytes = 100_000
+	// spareDecisions is how many ranges an id can have beyond those of two transactions before a flush is due.
+	spareDecisions = 2048
+	// maxDecisionBytes is what maxPartitionBytes and the longest keys leave of a transaction of the store.
+	maxDecisionBytes = 80_000
 	// flushIntervalMs is the minimum time between two flushes that no producer waits for.
 	flushIntervalMs = 10_000
 )
 
 // flushIfGrown begins a background flush if one is due after a transaction with this many partitions.
 func (m *machine) flushIfGrown(partitions int, now int64) []effect {
-	if len(m.meta.decisions) <= spareDecisions+2*partitions || now < m.flushAt {
+	if m.meta.decisionCount() <= spareDecisions+2*partitions || now < m.flushAt {
 		return nil
 	}
 	return m.flush()
@@ -40,18 +40,22 @@ func (m *machine) flush() []effect {
 func (m *machine) flushed(durable decision.List, now int64) []effect {
 	m.flushing = false
 	m.flushAt = now + flushIntervalMs
-	m.meta.decisions = m.meta.decisions.Without(durable)
+	m.meta.dropDecisions(durable)
 	if m.pending != nil {
-		m.pending.decisions = m.meta.decisions
+		m.pending.decisions, m.pending.archive = m.meta.decisions, m.meta.archive
 	}
 	if !m.awaitsFlush() {
 		return nil
 	}
-	if m.meta.decisions.Exceeds(maxDecisionBytes) {
+	if m.meta.decisionsTooLarge() {
 		m.retryAt = now + m.pauses.Next().Milliseconds()
 		return nil
 	}
 	return m.complete(now)
+}
+
+func (d *metadata) decisionsTooLarge() bool {
+	return d.archive.bytes+d.decisions.Size() > maxDecisionBytes
 }
 
 // awaitsFlush reports whether all markers are written, but the record has no room for their decisions.
@@ -63,7 +67,7 @@ func (m *machine) expiresAt() int64 {
 	switch {
 	case m.flushing:
 		return never
-	case len(m.meta.decisions) > 0:
+	case m.meta.decisionCount() > 0:
 		return max(at, m.flushAt)
 	default:
 		return at

@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -44,7 +45,7 @@ func (l *unsyncedLogs) WriteMarkers(_ context.Context, m Markers, done func([]er
 	end := decision.Position{Offset: l.end.Add(2)}
 	for _, tp := range m.Partitions {
 		key := decision.Key{ProducerID: m.ProducerID, Partition: tp.Partition}
-		m.Receipts.Add(decision.Range{Key: key, Commit: m.Commit, First: end.Offset - 2, End: end})
+		m.Receipts.Add(decision.Range{Key: key, Commit: m.Commit, End: end})
 	}
 	done(make([]error, len(m.Partitions)))
 }
@@ -65,23 +66,48 @@ func (l *unsyncedLogs) transact(commit bool, partitions ...TopicPartition) {
 
 func (l *unsyncedLogs) wantStoredRanges(want int) {
 	l.t.Helper()
-	kvs, _, err := l.store.Range(l.t.Context(), idKey(0, "0"))
-	if err != nil || len(kvs) != 1 {
-		l.t.Fatalf("the store has %d records, want 1; error %v", len(kvs), err)
+	records, err := readRecords(l.t.Context(), l.store, 0)
+	if err != nil || len(records) != 1 {
+		l.t.Fatalf("the store has %d records, want 1; error %v", len(records), err)
 	}
-	d, err := decodeMetadata(kvs[0].Value)
-	if err != nil {
-		l.t.Fatal(err)
+	d := records[idKey(0, "0")]
+	if d.decisionCount() != want || len(d.decisions) > 64 {
+		l.t.Errorf("the id has %d ranges, want %d; %d are in its record", d.decisionCount(), want, len(d.decisions))
 	}
-	if len(d.decisions) != want {
-		l.t.Errorf("the record has %d ranges, want %d", len(d.decisions), want)
-	}
+}
+
+// Each new coordinator continues the archive of the previous one.
+func TestArchivedDecisions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := startUnsyncedLogs(t, DefaultConfig())
+		var open []OpenTransaction
+		var want []Outcome
+		for i := range int32(200) {
+			tp, outcome := TopicPartition{"t", i % 7}, Committed
+			if i%3 == 0 {
+				outcome = Aborted
+			}
+			start := decision.Position{Offset: l.end.Load()}
+			open = append(open, OpenTransaction{ProducerID: onlyProducer, Epoch: l.epoch, Partition: tp, Start: start})
+			want = append(want, outcome)
+			l.transact(outcome == Committed, tp)
+			if i%50 == 0 {
+				l.Lead(allPartitions(i + 1))
+				synctest.Wait()
+			}
+		}
+		initProducer(t, l.Coordinator, "0")
+		got, err := Outcomes(t.Context(), l.store, testPartitions, open)
+		if err != nil || !slices.Equal(got, want) {
+			t.Errorf("the outcomes are %v, want %v; error %v", got, want, err)
+		}
+	})
 }
 
 func TestSteadyCommitsNeedNoFlush(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := startUnsyncedLogs(t, DefaultConfig())
-		for range 2 * spareDecisions {
+		for range spareDecisions {
 			l.transact(true, t0, t1)
 		}
 		l.wantStoredRanges(2)
@@ -134,11 +160,16 @@ func TestIDExpiresAfterFlush(t *testing.T) {
 		cfg.IDExpirationMs, cfg.RemoveExpiredIntervalMs = time.Second.Milliseconds(), 100
 		l := startUnsyncedLogs(t, cfg)
 		l.failing.Store(true)
-		l.transact(true, t0)
+		for i := range 30 {
+			l.transact(i%2 == 0, t0)
+		}
 		wait.True(t, func() bool { return l.flushes.Load() > 1 })
-		l.wantStoredRanges(1)
+		l.wantStoredRanges(30)
 
 		l.failing.Store(false)
 		wait.True(t, func() bool { return errors.Is((<-l.Describe("0")).Err, kerr.TransactionalIDNotFound) })
+		if kvs, _, err := l.store.Range(t.Context(), archivePrefix); err != nil || len(kvs) > 0 {
+			t.Errorf("%d archives are left; error %v", len(kvs), err)
+		}
 	})
 }

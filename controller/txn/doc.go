@@ -87,6 +87,7 @@
 //
 //	txns/owner/<partition>                 the owner of the partition, and its coordinator epoch
 //	txns/p/<partition>/<transactional id>  the record of one transactional id
+//	txns/d/<partition>/<transactional id>  its older decisions; see archive.go
 //	txns/t/<transactional id>              the record of an id that has no partition yet
 //
 // The keys that begin with txns/t/ come from [Adopt], and from metadata format 2, which had one owner for all ids. [Assign] moves
@@ -126,7 +127,7 @@
 // adds n partitions one by one, the records together have about n*n/2 partitions. If the partitions do not fit into one value, the
 // request that adds the last partitions gets UNKNOWN_SERVER_ERROR. Kafka returns the same error if its log refuses such a record.
 // About 180,000 partitions of one topic fit. An unused id takes about half a kilobyte of memory until it expires. Each kept
-// decision adds about 10 bytes to the record, and 64 bytes of memory.
+// decision adds about 10 bytes to the record or its archive, and 64 bytes of memory.
 //
 // # When the store fails
 //

@@ -14,7 +14,7 @@ func (s *core) startFlush() {
 	var ranges []decision.Range
 	n := 0
 	for n < len(s.toFlush) && len(ranges) < maxFlushRanges {
-		ranges = append(ranges, s.toFlush[n].meta.decisions.Latest()...)
+		ranges = append(ranges, s.toFlush[n].meta.allDecisions().Latest()...)
 		n++
 	}
 	ids := s.toFlush[:n:n]

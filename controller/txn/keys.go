@@ -7,9 +7,10 @@ import (
 
 // doc.go explains the keys.
 const (
-	idsPrefix   = "txns/p/"
-	ownerPrefix = "txns/owner/"
-	inboxPrefix = "txns/t/"
+	idsPrefix     = "txns/p/"
+	ownerPrefix   = "txns/owner/"
+	archivePrefix = "txns/d/"
+	inboxPrefix   = "txns/t/"
 )
 
 func partitionPrefix(partition int32) string { return idsPrefix + strconv.Itoa(int(partition)) + "/" }
@@ -17,6 +18,9 @@ func partitionPrefix(partition int32) string { return idsPrefix + strconv.Itoa(i
 func idKey(partition int32, transactionalID string) string {
 	return partitionPrefix(partition) + transactionalID
 }
+
+// archiveKey returns the key of the archive that belongs to the key of a record.
+func archiveKey(key string) string { return archivePrefix + strings.TrimPrefix(key, idsPrefix) }
 
 // parseKey parses a key that begins with idsPrefix.
 func parseKey(key string) (partition int32, transactionalID string, ok bool) {

@@ -9,19 +9,15 @@ import (
 // read reads the ids of a partition. A damaged record is an error: if it were skipped, its open transaction would hold back the last
 // stable offset for ever.
 func (s *core) read(ctx context.Context, p *partition) (map[string]*txn, error) {
-	kvs, _, err := s.opts.Store.Range(ctx, partitionPrefix(p.id))
+	records, err := readRecords(ctx, s.opts.Store, p.id)
 	if err != nil {
 		return nil, err
 	}
-	txns := make(map[string]*txn, len(kvs))
-	for _, kv := range kvs {
-		_, id, ok := parseKey(kv.Key)
-		meta, err := decodeMetadata(kv.Value)
-		if !ok || err != nil {
-			return nil, malformed(kv)
-		}
+	txns := make(map[string]*txn, len(records))
+	for key, meta := range records {
+		_, id, _ := parseKey(key)
 		if s.opts.PartitionOf(id) == p.id { // otherwise the topic was created again with another number of partitions
-			txns[id] = &txn{machine: restore(id, s, meta), p: p, key: kv.Key}
+			txns[id] = &txn{machine: restore(id, s, meta), p: p, key: key}
 		}
 	}
 	return txns, nil

@@ -39,7 +39,8 @@ func (m *machine) send() []effect {
 // again.
 func (m *machine) complete(now int64) []effect {
 	m.unmarked, m.retryAt = nil, never
-	if m.meta.decisions.Exceeds(maxDecisionBytes) {
+	m.meta.archiveIfDue()
+	if m.meta.decisionsTooLarge() {
 		return m.flush()
 	}
 	effects := m.flushIfGrown(len(m.meta.partitions), now)

@@ -42,6 +42,7 @@ type metadata struct {
 	start          int64            // start of the transaction; -1: none since the last InitProducerId
 	updated        int64
 	decisions      decision.List // of past transactions whose markers may not be durable; see decisions.go
+	archive        archive
 }
 
 // exhausted reports whether a producer has used up its epochs. The last epoch is reserved, so that the producer can

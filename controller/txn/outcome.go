@@ -46,15 +46,11 @@ func Outcomes(ctx context.Context, s store.Store, n int32, open []OpenTransactio
 	}
 	outcomes := slices.Repeat([]Outcome{Aborted}, len(open))
 	for p := range n { // one partition after the other, because there can be many ids
-		kvs, _, err := s.Range(ctx, partitionPrefix(p))
+		records, err := readRecords(ctx, s, p)
 		if err != nil {
 			return nil, fmt.Errorf("txn: read the transactional ids: %w", err)
 		}
-		for _, kv := range kvs {
-			d, err := decodeMetadata(kv.Value)
-			if err != nil {
-				return nil, malformed(kv)
-			}
+		for _, d := range records {
 			for _, id := range d.producerIDs() {
 				for _, i := range byProducer[id] {
 					if outcome := d.outcome(&open[i]); outcome != Aborted {
@@ -70,7 +66,7 @@ func Outcomes(ctx context.Context, s store.Store, n int32, open []OpenTransactio
 // producerIDs returns the current and former producer ids that the record mentions.
 func (d *metadata) producerIDs() []int64 {
 	ids := []int64{d.producerID, d.prevProducerID}
-	for _, r := range d.decisions {
+	for _, r := range slices.Concat(d.archive.decisions, d.decisions) {
 		ids = append(ids, r.ProducerID)
 	}
 	slices.Sort(ids)
@@ -80,7 +76,10 @@ func (d *metadata) producerIDs() []int64 {
 // outcome returns how o ends, according to the record of one transactional id.
 func (d *metadata) outcome(o *OpenTransaction) Outcome {
 	key := decision.Key{ProducerID: o.ProducerID, TopicID: o.TopicID, Partition: o.Partition.Partition}
-	ended, committed := d.decisions.Outcome(key, o.Epoch, o.Start)
+	ended, committed := d.archive.decisions.Outcome(key, o.Epoch, o.Start)
+	if !ended {
+		ended, committed = d.decisions.Outcome(key, o.Epoch, o.Start)
+	}
 	switch {
 	case committed, d.committedEpoch(o):
 		return Committed

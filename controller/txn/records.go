@@ -55,7 +55,11 @@ func (d *metadata) encode() []byte {
 		}
 		rest = rest[n:]
 	}
-	return d.decisions.Append(b)
+	hasArchive := byte(0)
+	if d.archive.exists {
+		hasArchive = 1
+	}
+	return d.decisions.Append(append(b, hasArchive))
 }
 
 func decodeMetadata(b []byte) (*metadata, error) {
@@ -82,10 +86,13 @@ func decodeMetadata(b []byte) (*metadata, error) {
 			d.partitions = append(d.partitions, tp)
 		}
 	}
+	if len(r.rest) > 0 { // the record of an older version ends here
+		d.archive.exists = r.uvarint(1) == 1
+	}
 	if r.err != nil {
 		return nil, r.err
 	}
-	decisions, err := decision.Decode(r.rest) // the record of an older version ends before them
+	decisions, err := decision.Decode(r.rest)
 	if err != nil {
 		return nil, errMalformed
 	}

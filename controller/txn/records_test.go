@@ -42,7 +42,7 @@ func TestNewerFormat(t *testing.T) {
 		t.Errorf("a record with appended fields was decoded as %+v, want %+v; error %v", got, d, err)
 	}
 	b := d.encode()
-	if got, err := decodeMetadata(b[:len(b)-1]); err != nil || !reflect.DeepEqual(*got, d) {
+	if got, err := decodeMetadata(b[:len(b)-2]); err != nil || !reflect.DeepEqual(*got, d) {
 		t.Errorf("a record without the list of decisions was decoded as %+v, want %+v; error %v", got, d, err)
 	}
 	b[0]++

@@ -27,7 +27,7 @@ func (m *machine) tick(now int64) []effect {
 		return m.complete(now)
 	case m.meta.state.preparing():
 		return m.send()
-	case len(m.meta.decisions) > 0:
+	case m.meta.decisionCount() > 0:
 		return m.flush()
 	default:
 		m.removing = true

@@ -54,11 +54,8 @@ func (r *Range) append(b []byte) []byte {
 	return binary.AppendUvarint(b, uint64(r.End.Offset-r.First))
 }
 
-// Exceeds reports whether the encoding of the list is longer than limit bytes.
-func (l List) Exceeds(limit int) bool {
-	const maxRangeBytes = 64 // in a group of its own
-	return len(l)*maxRangeBytes >= limit && len(l.Append(nil)) > limit
-}
+// Size returns the length of the encoding.
+func (l List) Size() int { return len(l.Append(nil)) }
 
 // MaxBytes is the longest input of Decode. It bounds the memory that a request can make a broker allocate.
 const MaxBytes = 8 << 20

@@ -62,7 +62,7 @@ func RandomScript(random *rand.Rand, n int) Script {
 	return script
 }
 
-// AlternatingScript commits and aborts n transactions in turn, so the coordinator must remember or prune many outcomes.
+// AlternatingScript commits and aborts n transactions in turn, so the coordinator must archive many outcomes.
 func AlternatingScript(n int) Script {
 	var script Script
 	for i := range n {

@@ -1,0 +1,101 @@
+package txn
+
+import (
+	"context"
+	"strings"
+
+	"blumfeld/controller/store"
+	"blumfeld/internal/decision"
+)
+
+// Every step of a transaction rewrites the record of its id, so the record has only the newest decisions. The older
+// ones are in the archive: a second key that is rewritten rarely, and always together with the record.
+
+// archive has the decisions that precede metadata.decisions.
+type archive struct {
+	// exists is stored in the record. An older version drops it with the newest decisions, which voids the archive.
+	exists    bool
+	decisions decision.List
+	bytes     int // decisions.Size()
+	version   int // counts the changes since it was read
+}
+
+func (a *archive) set(decisions decision.List) {
+	*a = archive{exists: len(decisions) > 0, decisions: decisions, bytes: decisions.Size(), version: a.version + 1}
+}
+
+func (d *metadata) allDecisions() decision.List { return d.archive.decisions.With(d.decisions) }
+
+func (d *metadata) decisionCount() int { return len(d.archive.decisions) + len(d.decisions) }
+
+// archiveIfDue moves the record's decisions to the archive when rewriting them has cost about as much as rewriting the
+// archive. It runs at the end of a transaction. A producer that always commits to the same partitions has no archive.
+func (d *metadata) archiveIfDue() {
+	const minRanges = 16
+	recent, added := len(d.decisions), len(d.partitions)
+	if recent <= minRanges+added || recent*recent < added*len(d.archive.decisions) {
+		return
+	}
+	d.archive.set(d.allDecisions())
+	d.decisions = nil
+}
+
+// dropDecisions removes the decisions whose markers are durable.
+func (d *metadata) dropDecisions(durable decision.List) {
+	d.decisions = d.decisions.Without(durable)
+	if kept := d.archive.decisions.Without(durable); len(kept) < len(d.archive.decisions) {
+		d.archive.set(kept)
+	}
+}
+
+// writeOps returns the operations that store the pending change of an id.
+func (t *txn) writeOps() []store.Op {
+	meta := t.change.meta
+	if meta == nil {
+		return []store.Op{store.Delete(t.key), store.Delete(archiveKey(t.key))}
+	}
+	record := store.Put(t.key, meta.encode())
+	if meta.archive.version == t.storedArchive {
+		return []store.Op{record}
+	}
+	return []store.Op{record, store.Put(archiveKey(t.key), meta.archive.decisions.Append(nil))}
+}
+
+// readRecords returns the records of a partition with their archives, by key. It reads the archives last, so that it
+// misses no decision that moves there in between.
+func readRecords(ctx context.Context, s store.Store, partition int32) (map[string]*metadata, error) {
+	kvs, _, err := s.Range(ctx, partitionPrefix(partition))
+	if err != nil {
+		return nil, err
+	}
+	records := make(map[string]*metadata, len(kvs))
+	hasArchives := false
+	for _, kv := range kvs {
+		_, _, ok := parseKey(kv.Key)
+		d, err := decodeMetadata(kv.Value)
+		if !ok || err != nil {
+			return nil, malformed(kv)
+		}
+		records[kv.Key] = d
+		hasArchives = hasArchives || d.archive.exists
+	}
+	if !hasArchives {
+		return records, nil
+	}
+	kvs, _, err = s.Range(ctx, archiveKey(partitionPrefix(partition)))
+	if err != nil {
+		return nil, err
+	}
+	for _, kv := range kvs {
+		d := records[idsPrefix+strings.TrimPrefix(kv.Key, archivePrefix)]
+		if d == nil || !d.archive.exists {
+			continue
+		}
+		d.archive.decisions, err = decision.Decode(kv.Value)
+		if err != nil {
+			return nil, malformed(kv)
+		}
+		d.archive.bytes = len(kv.Value)
+	}
+	return records, nil
+}
