@@ -33,7 +33,8 @@ func (d *metadata) decisionCount() int { return len(d.archive.decisions) + len(d
 func (d *metadata) archiveIfDue() {
 	const minRanges = 16
 	recent, added := len(d.decisions), len(d.partitions)
-	if recent <= minRanges+added || recent*recent < added*len(d.archive.decisions) {
+	cheap := recent <= minRanges+added || recent*recent < added*len(d.archive.decisions)
+	if cheap && !d.decisionsTooLarge() { // a merge can shrink them
 		return
 	}
 	d.archive.set(d.allDecisions())
