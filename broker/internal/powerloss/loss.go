@@ -41,8 +41,8 @@ func (l loss) lastEpoch(t *metadata.Topic, partition int32) (epoch int32, expose
 	return epoch, exposed
 }
 
-// follows reports whether the loss came after a leader epoch of a partition of __consumer_offsets.
-func (l loss) follows(partition, epoch int32) bool {
+// cameAfterCommit reports whether the loss came after a leader epoch of a partition of __consumer_offsets.
+func (l loss) cameAfterCommit(partition, epoch int32) bool {
 	last, existed := l.Commits[partition]
 	return existed && epoch <= last
 }

@@ -17,7 +17,7 @@ import (
 //
 // Deviation: Kafka keeps these offsets.
 func (s *Start) RewindOffsets(ctx context.Context) error {
-	if len(s.pending) == 0 {
+	if !s.o.Alone || len(s.losses) == 0 {
 		return nil
 	}
 	var partitions []metadata.PartitionState
@@ -39,7 +39,7 @@ func (s *Start) RewindOffsets(ctx context.Context) error {
 	}
 	if complete {
 		s.clearPending()
-		s.rewound.Store(true)
+		s.rewound.Store(!s.inexact)
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func (s *Start) rewindPartition(ctx context.Context, log *offsetlog.Log, partiti
 	plan := planner.Plan(func(tp group.TopicPartition, writtenIn int32) int64 {
 		limit := int64(noLimit)
 		for _, l := range s.losses {
-			if !l.follows(partition, writtenIn) {
+			if !l.cameAfterCommit(partition, writtenIn) {
 				continue
 			}
 			end, err := s.survivingEnd(l, tp)

@@ -22,10 +22,15 @@ func (s *Start) loadPending(dir string, lost bool) {
 	data, err := vfs.ReadFile(s.o.FS, filepath.Join(dir, pendingFile), maxPendingBytes)
 	if err == nil {
 		if err := json.Unmarshal(data, &losses); err != nil {
-			losses, lost = nil, true
+			losses, lost, s.inexact = nil, true, true
 		}
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		s.o.Logger.Error("cannot check for a pending rewind of committed offsets", "dir", dir, "err", err)
+		s.inexact = true
+		if lost {
+			s.losses = append(s.losses, newLoss(s.o))
+		}
+		return // the file can have an earlier loss, so it must be neither replaced nor removed
 	}
 	if lost {
 		losses = append(losses, newLoss(s.o))

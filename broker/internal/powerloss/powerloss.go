@@ -46,6 +46,7 @@ type Start struct {
 	outdated []string // directories that lack the current boot id
 	pending  []string // directories with a pendingFile
 	losses   []loss
+	inexact  bool        // the leader epochs of a loss are unknown, so a rewind can miss offsets
 	rewound  atomic.Bool // no committed offset refers to a lost record
 }
 
