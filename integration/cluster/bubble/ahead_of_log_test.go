@@ -393,6 +393,18 @@ func TestMirrorAheadOfLog(t *testing.T) {
 }
 
 func TestForcedPromotionAheadOfLog(t *testing.T) {
+	t.Run("source is unreachable", func(t *testing.T) {
+		forcePromotionAheadOfLog(t, func(p *mirrorPair) { p.cut() })
+	})
+	t.Run("source has the group too", func(t *testing.T) {
+		forcePromotionAheadOfLog(t, func(p *mirrorPair) {
+			p.commitAt(p.src, "ahead", topic, 2)
+			p.pause(true)
+		})
+	})
+}
+
+func forcePromotionAheadOfLog(t *testing.T, stopCopying func(*mirrorPair)) {
 	inBubble(t, func(t *testing.T) {
 		p := startMirrorPair(t, 1, 1)
 		p.topic(topic, 1, 4)
@@ -407,7 +419,7 @@ func TestForcedPromotionAheadOfLog(t *testing.T) {
 		for partition := range offsets.Partitions {
 			p.dst.writeBackPartition(0, offsets.Name, partition)
 		}
-		p.cut()
+		stopCopying(p)
 		p.dst.loseUnflushed(0, topic)
 		p.dst.wantStableOffset("ahead", 10)
 		p.promote(true)

@@ -164,21 +164,27 @@ func (v *view) changes(gone []key, final, complete bool) (all []entry) {
 		e.Delete, deleted[k] = true, true
 		all = append(all, e)
 	}
+	lowered := make(map[key]bool)
 	for k, ours := range v.here {
-		replaced := offsetIn(v.source, k) >= 0 || deleted[k]
 		at, known := v.Progress[k.Place]
+		ownBeyondEnd := v.own[k] && ours.offset > at.End // the source's offset would not replace it
+		replaced := deleted[k] || (offsetIn(v.source, k) >= 0 && !ownBeyondEnd)
 		if !final || replaced || !known || !copyOf(v.Image, k.Place).Foreign() {
 			continue
 		}
 		e := v.change(k, ours)
 		// An offset of records that were lost or set aside must not skip those that come after the promotion.
 		e.AtEnd = ours.offset > at.End
+		lowered[k] = e.AtEnd
 		needsFlush := v.copied[k] && !k.share // the start of a share group is flushed when it is copied
 		if e.AtEnd || needsFlush {
 			all = append(all, e)
 		}
 	}
 	for k, theirs := range v.source {
+		if lowered[k] {
+			continue
+		}
 		ours, has := v.here[k]
 		if !v.follows(k) || theirs.offset < 0 && (has || !complete) { // -1 can also mean that the source cannot read a share group's state
 			continue
