@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
+	"strings"
 
 	"blumfeld/logstore/vfs"
 
@@ -156,12 +157,8 @@ func (l *Log) removeDeleted(names []string) error {
 		logs = append(l.dir.openLogs(false), l)
 	}
 	err := l.dir.save(logs...)
-	if isNoSpace(err) { // empty files tell the same
-		for _, name := range names {
-			if vfs.ReplaceFile(l.dir.fs, name, nil) != nil {
-				_ = l.dir.fs.Remove(name) // not even an inode is free
-			}
-		}
+	if isNoSpace(err) {
+		l.shrinkDeleted(names)
 		err = l.dir.save(l)
 	}
 	if err != nil {
@@ -171,6 +168,22 @@ func (l *Log) removeDeleted(names []string) error {
 		err = errors.Join(err, l.dir.removeIfExists(name))
 	}
 	return err
+}
+
+// shrinkDeleted frees the space of .deleted files, but keeps the names that the next start needs. The other files go
+// first, because an empty replacement needs an inode. Failures only leave the disk full until the next attempt.
+func (l *Log) shrinkDeleted(names []string) {
+	var needed []string
+	for _, name := range names {
+		if strings.HasSuffix(name, logSuffix+deletedSuffix) || strings.HasSuffix(name, txnIndexSuffix+deletedSuffix) {
+			needed = append(needed, name)
+			continue
+		}
+		_ = l.dir.fs.Remove(name)
+	}
+	for _, name := range needed {
+		_ = vfs.ReplaceFile(l.dir.fs, name, nil)
+	}
 }
 
 // raiseStart moves the log start. The caller holds mu.
