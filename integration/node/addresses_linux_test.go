@@ -61,7 +61,8 @@ func TestAddressForEachClient(t *testing.T) {
 	_, port, _ = net.SplitHostPort(b.Addr())
 	forward(t, "127.0.0.1:"+port, b.Addr())
 	writeFrom(t, n, namespace.Test, "127.0.0.1:"+port, "localhost:"+port)
-	writeFrom(t, n, 0, host+":"+port, host+":"+port)
+	// Rootless podman forwards published ports from the container's own address.
+	writeFrom(t, n, 0, host+":"+port, "localhost:"+port)
 }
 
 // startOn starts a broker on a host of the network. The broker listens on all interfaces of the host.
