@@ -108,6 +108,8 @@ func TestProduceOutsideOfTransactions(t *testing.T) {
 		late := *p
 		p.mustEnd(true)
 		c.awaitReadable("t", 0, "1")
+		// The marker is readable before the coordinator learns of it. Until then, a verification is told to retry.
+		wait.True(t, func() bool { return c.txnState("p") == "CompleteCommit" })
 
 		// The producer sends an acknowledged batch again, but the batch's transaction has ended. The broker refuses the
 		// batch.
