@@ -1,3 +1,5 @@
+//go:build invariants || synctests || race
+
 package logstore
 
 import (
@@ -6,16 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"blumfeld/internal/invariants"
 	"blumfeld/logstore/vfs"
 )
 
 // TestInvariantViolations breaks one invariant at a time in a log with three unflushed records, and expects the panic
 // that the case is named after.
 func TestInvariantViolations(t *testing.T) {
-	if !invariants.Enabled {
-		t.Skip("requires the invariants build tag")
-	}
 	appendOne := func(l *Log) { sure(l.AppendAsLeader(records(1, startMs, "v"), 0)) }
 	for want, violate := range map[string]func(*Log){
 		"log start offset 9":     func(l *Log) { l.offsets.start.Store(9); _ = l.Flush() },

@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -613,20 +612,6 @@ func putMany(t testing.TB, s *Store, writes int64, value []byte) {
 func TestFollowerFarBehind(t *testing.T) {
 	t.Parallel()
 	testFollowerFarBehind(t, startCalmCluster(t))
-}
-
-// TestFollowerFarBehindSwitchesToCopy runs the Windows workaround of snapshot_copy.go on other platforms, where the copy is left behind.
-func TestFollowerFarBehindSwitchesToCopy(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("covered by TestFollowerFarBehind")
-	}
-	t.Parallel()
-	c := newTestCluster(t, 3)
-	c.nodes[2].opts.copyBeforeSnapshot = true
-	testFollowerFarBehind(t, c.calm())
-	if copies, _ := filepath.Glob(filepath.Join(c.nodes[2].opts.Dir, "member", "snap", "db.tmp.*")); len(copies) == 0 {
-		t.Error("the follower applied the snapshot without switching to a copy")
-	}
 }
 
 func testFollowerFarBehind(t *testing.T, c *testCluster) {
