@@ -64,7 +64,7 @@ image: ## build the container image IMAGE=blumfeld; needs docker, podman or buil
 test: ## run the fast tests; they need only Go
 	GOGC=300 go test -tags synctests ./...
 
-test-long: ## run the tests with the long build tag: cluster simulations, and tests that compile the binary
+test-long: ## run the tests with the long build tag: in-process clusters, simulations, and tests that compile the binary
 	go test -tags synctests,long -timeout 40m $(LONG_PACKAGES)
 
 coverage: ## run the in-process tests, write coverage.out and coverage.html, and print the product's statement coverage

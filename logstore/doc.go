@@ -145,5 +145,5 @@
 //
 // The following command runs random histories for five minutes. To reproduce a failure, pass its seed with -seed.
 //
-//	go test -tags invariants ./logstore -run TestHistories -v -for 5m
+//	go test -tags invariants,long ./logstore -run TestHistories -v -for 5m
 package logstore

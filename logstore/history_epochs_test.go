@@ -1,3 +1,5 @@
+//go:build long
+
 package logstore
 
 // nextEpoch takes a leader epoch that no batch has had. It can be lower than those of truncated batches, as for a follower that has led.

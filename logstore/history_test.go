@@ -1,3 +1,5 @@
+//go:build long
+
 package logstore
 
 import (
@@ -141,7 +143,7 @@ func runHistory(t *testing.T, seed uint64, ran *tally) {
 			for _, s := range h.steps[max(0, len(h.steps)-60):] {
 				t.Log(s)
 			}
-			t.Logf("replay: go test ./logstore -run TestHistories -seed %d -steps %d", seed, *historySteps)
+			t.Logf("replay: go test -tags invariants,long ./logstore -run TestHistories -seed %d -steps %d", seed, *historySteps)
 		}
 	}()
 	h.cuts = cuts{seed: seed, rng: rand.New(rand.NewPCG(seed, 2))}
