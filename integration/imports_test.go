@@ -472,7 +472,7 @@ func (p goPackage) path(module string) string {
 	return strings.TrimPrefix(strings.TrimPrefix(p.ImportPath, module), "/")
 }
 
-// listPackages returns the path and all packages of the module, with the files that have the build tag "system".
+// listPackages returns the path and all packages of the module, including files behind test build tags.
 func listPackages(t *testing.T) (module string, packages []goPackage) {
 	t.Helper()
 	run := func(args ...string) []byte {
@@ -487,7 +487,7 @@ func listPackages(t *testing.T) (module string, packages []goPackage) {
 		return out
 	}
 	module = strings.TrimSpace(string(run("list", "-m")))
-	for dec := json.NewDecoder(bytes.NewReader(run("list", "-tags", "system,history,helm,synctests", "-json", "./..."))); ; {
+	for dec := json.NewDecoder(bytes.NewReader(run("list", "-tags", "long,system,history,helm,synctests", "-json", "./..."))); ; {
 		var p goPackage
 		switch err := dec.Decode(&p); {
 		case errors.Is(err, io.EOF):

@@ -22,7 +22,7 @@ func versionOf(info vfs.Info) fileVersion {
 	return fileVersion{changed: info.Changed, size: info.Size, inode: info.Inode}
 }
 
-// noFingerprint is the value of manifest.Log.Files for a log that must be loaded when it is opened.
+// noFingerprint is the value of manifest.Log.Fingerprint for a log that must be loaded when it is opened.
 const noFingerprint = 0
 
 func hasFingerprint(entry manifest.Log) bool { return entry.Fingerprint != noFingerprint }

@@ -57,7 +57,7 @@ func TestEmptiedLogWithOldExports(t *testing.T) {
 	runHistory(t, 223474628993164, &tally{allCuts: true})
 }
 
-// firstSeed is new only in a long run, so that the result of make test depends on the code alone.
+// firstSeed is random only with -for, so that the result of make test-long depends on the code alone.
 func firstSeed() uint64 {
 	if *historyTime > 0 {
 		return rand.Uint64() >> 16

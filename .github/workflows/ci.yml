@@ -62,3 +62,4 @@ jobs:
       - if: runner.os == 'Windows'
         run: command -v make || choco install make --yes --no-progress
       - run: make test
+      - run: make test-long

@@ -80,7 +80,7 @@ type forkNode struct {
 
 func (h *forks) fail(format string, args ...any) {
 	h.t.Helper()
-	h.t.Fatalf("%s\n-forkseed %d -forks 1: %s", strings.Join(h.steps, "\n"), h.seed, fmt.Sprintf(format, args...))
+	h.t.Fatalf("%s\n-tags synctests,long -forkseed %d -forks 1: %s", strings.Join(h.steps, "\n"), h.seed, fmt.Sprintf(format, args...))
 }
 
 func (h *forks) must(err error) {

@@ -116,7 +116,7 @@ func replicate(t *testing.T, seed uint64) map[string]int {
 	}
 	defer func() {
 		if t.Failed() {
-			t.Logf("repeat with -run TestReplicate -replicateseed %d\n%s", seed, strings.Join(r.history[max(0, len(r.history)-200):], "\n"))
+			t.Logf("repeat with -tags synctests,long -run TestReplicate -replicateseed %d\n%s", seed, strings.Join(r.history[max(0, len(r.history)-200):], "\n"))
 		}
 		for _, n := range r.nodes {
 			if n.up {

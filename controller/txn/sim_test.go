@@ -48,7 +48,7 @@ func TestSimulation(t *testing.T) {
 			total[k] += n
 		}
 		if t.Failed() {
-			t.Fatalf("repeat with -txn.seed=%d", seed+1)
+			t.Fatalf("repeat with -tags synctests,long -txn.seed=%d", seed+1)
 		}
 	}
 	t.Log(total)

@@ -22,7 +22,7 @@ type Probe struct {
 	Replaced bool  // in this metadata the asking broker is fenced, or has a mark that stalls
 }
 
-// Observation are what a broker sees at one look.
+// Observation is the input of one self-check.
 type Observation struct {
 	// Passed is the planned time since the last look. A pause of the whole process adds nothing, and so is no symptom.
 	Passed     time.Duration
@@ -69,7 +69,7 @@ type SelfCheck struct {
 	replaced                            bool
 }
 
-// Update returns the conduct for the signs.
+// Update returns the Decision for an Observation.
 func (s *SelfCheck) Update(at Observation) Decision {
 	s.unconfirmed = heldFor(s.unconfirmed, at.Passed, !at.Confirmed)
 	s.unmoved = heldFor(s.unmoved, at.Passed, !at.Confirmed && at.Known == s.known)
