@@ -16,7 +16,7 @@ const (
 // Addition is the body of POST /faults.
 type Addition struct {
 	Rule Rule `json:"rule"`
-	ID   int  `json:"id,omitempty"` // lets a rule have the same id on all brokers; at least List.NextID
+	ID   int  `json:"id,omitempty"` // an unused ID, such as List.NextID; gives a rule the same ID on all brokers
 }
 
 // Status is a rule in a broker.

@@ -70,8 +70,9 @@ func addCommand(c *call.Call) *cobra.Command {
 	return cmd
 }
 
-// add gives a rule to all these brokers or to none: with a part of them, a test would depend on where the leaders are. Afterwards their lists
-// have only this rule.
+// add adds a rule to all of the brokers or to none, so that a test does not depend on where the leaders are. On
+// success, each broker's list contains only this rule. Concurrent commands visit the brokers in the same order, so the
+// first broker normally resolves a conflict over an ID before the rule is active anywhere.
 func add(ctx context.Context, c *call.Call, brokers []*broker, a fault.Addition) error {
 	for _, b := range brokers {
 		if b.err != nil {
@@ -84,10 +85,8 @@ func add(ctx context.Context, c *call.Call, brokers []*broker, a fault.Addition)
 		if err == nil {
 			continue
 		}
-		for _, told := range brokers[:i] {
-			if err := ask(context.WithoutCancel(ctx), c, told.address, http.MethodDelete, path(a.ID), nil, new(fault.List)); err != nil {
-				c.Notef("warning: broker %d may still have rule %d: %v\n", told.Node, a.ID, err)
-			}
+		if !withdraw(ctx, c, brokers[:i], a.ID) {
+			return fmt.Errorf("broker %d: %w", b.Node, err) // a retry could apply the fault twice
 		}
 		if errors.As(err, new(*fault.ErrorResponse)) {
 			if b.read(ctx, c); b.NextID > a.ID { // another command was faster
@@ -98,4 +97,22 @@ func add(ctx context.Context, c *call.Call, brokers []*broker, a fault.Addition)
 		return fmt.Errorf("broker %d: %w", b.Node, err)
 	}
 	return nil
+}
+
+// withdraw removes a rule from the brokers, and reports whether it is certain that none of them applied it.
+func withdraw(ctx context.Context, c *call.Call, brokers []*broker, id int) (unapplied bool) {
+	unapplied = true
+	for _, b := range brokers {
+		var removed fault.List
+		err := ask(context.WithoutCancel(ctx), c, b.address, http.MethodDelete, path(id), nil, &removed)
+		switch {
+		case err != nil:
+			c.Notef("warning: broker %d may still have rule %d: %v\n", b.Node, id, err)
+			unapplied = false
+		case slices.ContainsFunc(removed.Rules, func(r fault.Status) bool { return r.Applied > 0 }):
+			c.Notef("warning: broker %d applied rule %d before it was removed\n", b.Node, id)
+			unapplied = false
+		}
+	}
+	return unapplied
 }

@@ -26,8 +26,8 @@ type Set struct {
 	armed  atomic.Bool // there is chaos, or a rule that may be active
 
 	mu           sync.Mutex // no other lock is taken under it
-	kept, active []*rule    // by id
-	lastID       int
+	kept, active []*rule    // oldest first
+	ids          ruleIDs
 	chaos        *chaos
 	printer      *printer      // set once, before the first chaos
 	forFetches   chan struct{} // closed by the next new rule that can hit a fetch
@@ -72,27 +72,22 @@ func (s *Set) current() []*rule {
 	return s.active
 }
 
-// highestID limits the id that a caller chooses. The next rule needs a higher one on all brokers, so a fixed limit
-// would let one rule block all later ones. This one rises, and stays within the numbers of JavaScript.
-func highestID(now time.Time) int { return int(now.UnixMilli()) }
-
 func (s *Set) add(a fault.Addition) (fault.Status, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch {
-	case len(s.current()) == maxActive:
+	if len(s.current()) == maxActive {
 		return fault.Status{}, fmt.Errorf("the limit of %d active rules has been reached: clear some first", maxActive)
-	case a.ID > highestID(time.Now()):
-		return fault.Status{}, fmt.Errorf("rule ID %d is too large: the next ID is %d", a.ID, s.lastID+1)
-	case a.ID != 0 && a.ID <= s.lastID:
-		return fault.Status{}, fmt.Errorf("rule ID %d is not available: the next ID is %d", a.ID, s.lastID+1)
-	case len(s.kept) == maxKept:
+	}
+	id, err := s.ids.claim(a.ID, time.Now())
+	if err != nil {
+		return fault.Status{}, err
+	}
+	if len(s.kept) == maxKept {
 		oldest := slices.IndexFunc(s.kept, func(r *rule) bool { return !slices.Contains(s.active, r) })
 		s.kept = slices.Delete(s.kept, oldest, oldest+1)
 	}
-	s.lastID = max(a.ID, s.lastID+1)
 	r := &rule{
-		Rule: a.Rule, id: s.lastID, name: fmt.Sprintf("fault rule %d (%s)", s.lastID, a.Rule), expires: time.Now().Add(a.Rule.Life()),
+		Rule: a.Rule, id: id, name: fmt.Sprintf("fault rule %d (%s)", id, a.Rule), expires: time.Now().Add(a.Rule.Life()),
 		began: make(chan struct{}), cleared: make(chan struct{}),
 	}
 	s.kept, s.active = append(s.kept, r), append(s.active, r)
@@ -121,7 +116,7 @@ func (s *Set) Clear(id int) []fault.Status {
 func (s *Set) list() fault.List {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	l := fault.List{Rules: []fault.Status{}, NextID: s.lastID + 1}
+	l := fault.List{Rules: []fault.Status{}, NextID: s.ids.next()}
 	for _, r := range s.kept {
 		l.Rules = append(l.Rules, r.status())
 	}

@@ -171,3 +171,32 @@ func TestNoIDBlocksLaterRules(t *testing.T) {
 		}
 	})
 }
+
+// Concurrent commands can reach a broker in any order. Rejecting the lower ID would make its command add the rule again
+// on brokers that may have applied it already.
+func TestIDsOutOfOrder(t *testing.T) {
+	rule, err := fault.Parse("evict --all")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := newSet()
+	add := func(id int, want bool) {
+		t.Helper()
+		got, err := s.add(fault.Addition{Rule: rule, ID: id})
+		accepted := err == nil && got.ID == id
+		if accepted != want {
+			t.Fatalf("ID %d: got ID %d and error %v, want accepted = %v", id, got.ID, err, want)
+		}
+	}
+	add(2, true)
+	add(1, true)
+	add(1, false)
+	if got := s.list().NextID; got != 3 {
+		t.Errorf("the next ID is %d, want 3", got)
+	}
+	for id := 3; id < 2*maxKept; id++ {
+		s.Clear(0)
+		add(1, false)
+		add(id, true)
+	}
+}
