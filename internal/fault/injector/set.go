@@ -4,6 +4,7 @@
 package injector
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -110,7 +111,13 @@ func (s *Set) Clear(id int) []fault.Status {
 		}
 	}
 	s.kept, s.active = slices.DeleteFunc(s.kept, meant), slices.DeleteFunc(s.active, meant)
+	sortByID(removed)
 	return removed
+}
+
+// sortByID orders the rules of a response. Concurrent commands can add them in any order.
+func sortByID(rules []fault.Status) {
+	slices.SortFunc(rules, func(a, b fault.Status) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 func (s *Set) list() fault.List {
@@ -120,6 +127,7 @@ func (s *Set) list() fault.List {
 	for _, r := range s.kept {
 		l.Rules = append(l.Rules, r.status())
 	}
+	sortByID(l.Rules)
 	if s.chaos != nil {
 		l.Chaos = &s.chaos.seed
 	}
