@@ -85,11 +85,13 @@ func add(ctx context.Context, c *call.Call, brokers []*broker, a fault.Addition)
 		if err == nil {
 			continue
 		}
-		if !withdraw(ctx, c, brokers[:i], a.ID) {
+		unapplied := withdraw(ctx, c, brokers[:i], a.ID)
+		if !unapplied {
 			return fmt.Errorf("broker %d: %w", b.Node, err) // a retry could apply the fault twice
 		}
 		if errors.As(err, new(*fault.ErrorResponse)) {
-			if b.read(ctx, c); b.NextID > a.ID { // another command was faster
+			b.read(ctx, c)
+			if b.NextID > a.ID { // another command was faster
 				a.ID = b.NextID
 				return add(ctx, c, brokers, a)
 			}
