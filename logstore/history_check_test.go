@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"blumfeld/logstore/vfs"
 	"blumfeld/protocol/batch"
 )
 
@@ -173,5 +174,48 @@ func (h *history) checkProducers() {
 		if next, ok := h.sequences[id]; ok && p.LastSequence+1 != next && p.LastSequence >= next {
 			h.t.Errorf("producer %d has the last sequence number %d, want a number below %d", id, p.LastSequence, next)
 		}
+	}
+}
+
+// checkSummary compares a sleeping log with the same files after a full load, before and after retention.
+func (h *history) checkSummary(mem *vfs.Mem) {
+	if !h.log.Asleep() {
+		return
+	}
+	h.ran.asleep++
+	h.note("the log sleeps")
+	now := h.clk.ms + h.clk.ms%7*1000
+	describe := func(mem *vfs.Mem) string {
+		d, err := h.openDir(mem)
+		h.fatalIf(err)
+		defer d.Close()
+		d.RecordSizes()
+		l, err := d.OpenWhole("t", 0, testTopicID, h.cfg)
+		h.fatalIf(err)
+		// A marker that the high watermark has once passed limits the last stable offset no more. Only a replay brings that limit back.
+		hw := l.Offsets().HighWatermark
+		l.SetHighWatermark(h.passed)
+		l.SetHighWatermark(hw)
+		state := fmt.Sprint(l.Offsets(), l.Size(), l.unverifiedEpochsFrom.Load())
+		if d.cleanShutdown { // recovery forgets epochs that have only a gap, so after a crash only the epochs of batches must agree
+			state += fmt.Sprint(l.epochs.Entries())
+		}
+		due := sure(l.peekCleanPlan()).Due
+		deleted, err := l.Retain(now)
+		h.fatalIf(l.ensureLoaded())
+		for _, s := range l.segments.all() {
+			h.fatalIf(s.eachHeader(0, func(h header) error {
+				if b := h.batch; b.LastOffset() >= l.offsets.start.Load() {
+					state += fmt.Sprintln(l.EpochAt(b.LastOffset()))
+				}
+				return nil
+			}))
+		}
+		return fmt.Sprint(state, due, deleted, err, l.Producers(), l.Offsets())
+	}
+	without := mem.Clone()
+	h.fatalIf(touchFolder(without))
+	if got, want := describe(mem.Clone()), describe(without); got != want {
+		h.t.Errorf("with its summary the log is\n\t%s\nand without it\n\t%s", got, want)
 	}
 }
