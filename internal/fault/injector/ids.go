@@ -7,7 +7,7 @@ import (
 )
 
 // ruleIDs hands out each rule ID at most once. A caller that wants the same ID on all brokers chooses it. Concurrent
-// callers can arrive in any order, so an ID that was skipped remains available.
+// callers can arrive in any order, so a skipped ID remains available until more than maxKept higher IDs are used.
 type ruleIDs struct {
 	floor int   // no ID up to this one is available
 	used  []int // the used IDs above floor, in ascending order; at most maxKept

@@ -110,7 +110,7 @@ func (q *Request) take(kind fault.Kind, on fault.On, topic string, partition int
 	return r
 }
 
-// choose prefers the oldest rule, so equal rules take turns. `times` is 0 if the rule has hit this request before.
+// choose prefers the lowest ID, so equal rules take turns. `times` is 0 if the rule has hit this request before.
 func (q *Request) choose(kind fault.Kind, on fault.On, topic string, partition int32) (_ *rule, times int) {
 	fits := func(r *rule) bool { return r.Kind == kind && r.On == on && r.Selects(q.sender, topic, partition) }
 	for _, h := range q.hits {

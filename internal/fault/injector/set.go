@@ -27,7 +27,7 @@ type Set struct {
 	armed  atomic.Bool // there is chaos, or a rule that may be active
 
 	mu           sync.Mutex // no other lock is taken under it
-	kept, active []*rule    // oldest first
+	kept, active []*rule    // in ID order
 	ids          ruleIDs
 	chaos        *chaos
 	printer      *printer      // set once, before the first chaos
@@ -91,12 +91,18 @@ func (s *Set) add(a fault.Addition) (fault.Status, error) {
 		Rule: a.Rule, id: id, name: fmt.Sprintf("fault rule %d (%s)", id, a.Rule), expires: time.Now().Add(a.Rule.Life()),
 		began: make(chan struct{}), cleared: make(chan struct{}),
 	}
-	s.kept, s.active = append(s.kept, r), append(s.active, r)
+	s.kept, s.active = insertByID(s.kept, r), insertByID(s.active, r)
 	if s.armed.Store(true); r.hitsFetches() {
 		close(s.forFetches)
 		s.forFetches = make(chan struct{})
 	}
 	return r.status(), nil
+}
+
+// insertByID keeps the rules in ID order, so that brokers agree on their precedence in whatever order they arrive.
+func insertByID(rules []*rule, r *rule) []*rule {
+	position, _ := slices.BinarySearchFunc(rules, r, func(a, b *rule) int { return cmp.Compare(a.id, b.id) })
+	return slices.Insert(rules, position, r)
 }
 
 // Clear removes a rule, or all for the id 0, and ends their delays. It returns their last counts.
@@ -111,13 +117,7 @@ func (s *Set) Clear(id int) []fault.Status {
 		}
 	}
 	s.kept, s.active = slices.DeleteFunc(s.kept, meant), slices.DeleteFunc(s.active, meant)
-	sortByID(removed)
 	return removed
-}
-
-// sortByID orders the rules of a response. Concurrent commands can add them in any order.
-func sortByID(rules []fault.Status) {
-	slices.SortFunc(rules, func(a, b fault.Status) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 func (s *Set) list() fault.List {
@@ -127,7 +127,6 @@ func (s *Set) list() fault.List {
 	for _, r := range s.kept {
 		l.Rules = append(l.Rules, r.status())
 	}
-	sortByID(l.Rules)
 	if s.chaos != nil {
 		l.Chaos = &s.chaos.seed
 	}

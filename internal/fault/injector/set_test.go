@@ -194,6 +194,9 @@ func TestIDsOutOfOrder(t *testing.T) {
 	if got := s.list().NextID; got != 3 {
 		t.Errorf("the next ID is %d, want 3", got)
 	}
+	if got := s.active[0].id; got != 1 {
+		t.Errorf("rule %d takes precedence, want rule 1", got)
+	}
 	for _, rules := range [][]fault.Status{s.list().Rules, s.Clear(0)} {
 		if len(rules) != 2 || rules[0].ID != 1 || rules[1].ID != 2 {
 			t.Errorf("got %+v, want rules 1 and 2 in that order", rules)
