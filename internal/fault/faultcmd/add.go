@@ -87,7 +87,8 @@ func add(ctx context.Context, c *call.Call, brokers []*broker, a fault.Addition)
 		}
 		unapplied := withdraw(ctx, c, brokers[:i], a.ID)
 		if !unapplied {
-			return fmt.Errorf("broker %d: %w", b.Node, err) // a retry could apply the fault twice
+			failure := fmt.Errorf("broker %d: %w", b.Node, err)
+			return c.Explain(failure).Try("Another broker may already have applied the rule, so adding it again could apply the fault twice.")
 		}
 		if errors.As(err, new(*fault.ErrorResponse)) {
 			b.read(ctx, c)
@@ -109,7 +110,7 @@ func withdraw(ctx context.Context, c *call.Call, brokers []*broker, id int) (una
 		err := ask(context.WithoutCancel(ctx), c, b.address, http.MethodDelete, path(id), nil, &removed)
 		switch {
 		case err != nil:
-			c.Notef("warning: broker %d may still have rule %d: %v\n", b.Node, id, err)
+			c.Notef("warning: cannot remove rule %d from broker %d: %v\n", id, b.Node, err)
 			unapplied = false
 		case slices.ContainsFunc(removed.Rules, func(r fault.Status) bool { return r.Applied > 0 }):
 			c.Notef("warning: broker %d applied rule %d before it was removed\n", b.Node, id)

@@ -83,6 +83,17 @@ func (b *broker) read(ctx context.Context, c *call.Call) {
 	}
 }
 
+// readAdvertised is read for a broker whose ID is known. If two brokers advertise the same address, commands would
+// otherwise count its rules twice, and `fault add` would conflict with itself forever.
+func (b *broker) readAdvertised(ctx context.Context, c *call.Call) {
+	id := b.Node
+	b.read(ctx, c)
+	if b.Node != id {
+		b.err = call.Errorf(call.Unreachable, "its advertised address %s leads to broker %d", b.address, b.Node)
+		b.List = fault.List{Node: id}
+	}
+}
+
 // survey reads the rules of all brokers that are alive. It needs no request that a rule can hit.
 func survey(ctx context.Context, c *call.Call) ([]*broker, error) {
 	seeds, err := c.Seeds()
@@ -110,7 +121,7 @@ func survey(ctx context.Context, c *call.Call) ([]*broker, error) {
 	}
 	var reading sync.WaitGroup
 	for _, b := range all[1:] {
-		reading.Go(func() { b.read(ctx, c) })
+		reading.Go(func() { b.readAdvertised(ctx, c) })
 	}
 	reading.Wait()
 	slices.SortFunc(all, func(a, b *broker) int { return cmp.Compare(a.Node, b.Node) })
