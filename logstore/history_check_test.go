@@ -177,13 +177,13 @@ func (h *history) checkProducers() {
 	}
 }
 
-// checkSummary compares a sleeping log with the same files after a full load, before and after retention.
+// checkSummary compares an unloaded log with the same files after a full load, before and after retention.
 func (h *history) checkSummary(mem *vfs.Mem) {
 	if !h.log.Asleep() {
 		return
 	}
 	h.ran.asleep++
-	h.note("the log sleeps")
+	h.note("the log is unloaded")
 	now := h.clk.ms + h.clk.ms%7*1000
 	describe := func(mem *vfs.Mem) string {
 		d, err := h.openDir(mem)

@@ -27,7 +27,8 @@ type BrokerState struct {
 	hold        time.Duration
 }
 
-// Evaluate sets Want in each BrokerState. The caller keeps them between the calls. `survey` reports whether all brokers must probe each other.
+// Evaluate sets Want in each BrokerState. The caller keeps the states between calls. `survey` reports whether all
+// brokers must probe each other.
 func Evaluate(now time.Time, cases []*BrokerState) (survey bool) {
 	symptoms := diagnose(cases)
 	healthy, out := 0, 0

@@ -24,7 +24,7 @@ type Probe struct {
 
 // Observation is the input of one self-check.
 type Observation struct {
-	// Passed is the planned time since the last look. A pause of the whole process adds nothing, and so is no symptom.
+	// Passed is the scheduled time since the previous self-check, so a pause of the whole process is not a symptom.
 	Passed     time.Duration
 	DiskHangs  bool
 	Doubts     bool    // see Report
