@@ -346,13 +346,14 @@ var allowedInTests = map[string][]string{
 
 	"broker/internal/strays": {"logstore/vfs"},
 
-	"internal/bucket/s3":     {"integration/memnet"},
-	"internal/mirror/fence":  {"internal/kafka/wire"},
-	"internal/mirror/source": {"integration/memnet", "internal/kerberos/kerberostest"},
-	"internal/kerberos":      {"internal/kerberos/kerberostest"},
-	"cli/call":               {"internal/kerberos/kerberostest"},
-	"compat/windows":         {"integration/process", "integration/workload"},
-	"compat/tier":            {"compat/broker", "integration/namespace", "integration/process", "integration/rawclient", "internal/bucket/s3", "protocol/batch"},
+	"internal/bucket/s3":      {"integration/memnet"},
+	"internal/mirror/fence":   {"internal/kafka/wire"},
+	"internal/mirror/source":  {"integration/memnet", "internal/kerberos/kerberostest"},
+	"internal/fault/faultcmd": {"integration/memnet"},
+	"internal/kerberos":       {"internal/kerberos/kerberostest"},
+	"cli/call":                {"internal/kerberos/kerberostest"},
+	"compat/windows":          {"integration/process", "integration/workload"},
+	"compat/tier":             {"compat/broker", "integration/namespace", "integration/process", "integration/rawclient", "internal/bucket/s3", "protocol/batch"},
 
 	"broker/balance": {"controller/liveness", "controller/store"},
 	"broker/join":    {"controller/store", "integration/memnet"},
