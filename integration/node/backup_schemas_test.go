@@ -29,7 +29,7 @@ func TestRestoreBringsSchemasBack(t *testing.T) {
 			}
 			register := func(kind string) string {
 				t.Helper()
-				resp, err := http.Post("http://"+l.o.Addr()+"/subjects/"+kind+"/versions", "application/json", strings.NewReader(`{"schema":"\"`+kind+`\""}`))
+				resp, err := httpClient().Post("http://"+l.o.Addr()+"/subjects/"+kind+"/versions", "application/json", strings.NewReader(`{"schema":"\"`+kind+`\""}`))
 				check(err)
 				defer resp.Body.Close()
 				body, err := io.ReadAll(resp.Body)

@@ -5,6 +5,7 @@ package node
 import (
 	"context"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -67,6 +68,12 @@ func start(t *testing.T, o process.Options) *process.Broker {
 		}
 	})
 	return b
+}
+
+// httpClient returns a client that does not reuse connections. Wine can keep the sockets of a killed broker open, so a
+// request on a reused connection would never get a response.
+func httpClient() *http.Client {
+	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: wait.Limit}
 }
 
 // startAfterKill starts a broker after a kill. With a probability of one third, it kills the new process within 60 ms and

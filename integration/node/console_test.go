@@ -39,7 +39,7 @@ func open(t *testing.T, url, password string) (status int, text string) {
 	if password != "" {
 		req.SetBasicAuth("", password)
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := httpClient().Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
