@@ -134,7 +134,7 @@ func (v Values) CreatedTopic(overrides map[string]string) []Entry {
 			}
 		}
 		if !d.Null {
-			e.Value = pointer(d.Default)
+			e.Value = pointer(v.defaultOf(d))
 		}
 		return e
 	})
@@ -246,7 +246,7 @@ func (v Values) brokerSynonyms(key string, sensitive bool) []Synonym {
 	}
 	for _, name := range names {
 		if d, ok := BrokerDefs().Lookup(name); ok && !d.Null {
-			add(name, d.Default, SourceDefault)
+			add(name, v.defaultOf(d), SourceDefault)
 		}
 	}
 	return synonyms

@@ -100,7 +100,7 @@ func (k BrokerKey[T]) Lookup(v Values) (T, bool) {
 // IsDefault reports whether the effective value is Kafka's default.
 func (k BrokerKey[T]) IsDefault(v Values) bool {
 	normal, ok := v.value(k.def)
-	return normal == k.def.Default && ok != k.def.Null
+	return normal == v.defaultOf(k.def) && ok != k.def.Null
 }
 
 // overridable is the common part of the keys of topics and groups.

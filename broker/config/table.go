@@ -69,6 +69,9 @@ func internal(d *Def) { d.Internal = true }
 // ofRegistry marks a topic key of the schema registry.
 func ofRegistry(d *Def) { d.ofRegistry = true }
 
+// inKafka3 gives the default that a key had in Kafka 3.9.
+func inKafka3(def string) trait { return func(d *Def) { d.kafka3Default = &def } }
+
 // from names a broker key that gives a topic key or group key its default (Kafka's ServerTopicConfigSynonyms and
 // GroupConfig.brokerSynonym). Of several such keys, the first that has a value applies.
 func from[T Value](k BrokerKey[T]) trait { return fromUnit(k, 1) }

@@ -56,7 +56,7 @@ var (
 	LogMessageTimestampBeforeMaxMs = brokerKey[int64]("log.message.timestamp.before.max.ms", "9223372036854775807", atLeast(0), Medium, ClusterWide,
 		"How far a record's CreateTime may be in the past, in milliseconds. The broker rejects batches with older records.")
 	LogMessageTimestampAfterMaxMs = brokerKey[int64]("log.message.timestamp.after.max.ms", "3600000", atLeast(0), Medium, ClusterWide,
-		"How far a record's CreateTime may be in the future, in milliseconds. The broker rejects batches with later records.")
+		"How far a record's CreateTime may be in the future, in milliseconds. The broker rejects batches with later records.", inKafka3("9223372036854775807"))
 	LogCleanerEnable = brokerKey[bool]("log.cleaner.enable", "true", Rule{}, Medium, ReadOnly,
 		"Whether the broker compacts partitions.")
 	LogCleanerThreads = brokerKey[int]("log.cleaner.threads", "1", atLeast(0), Medium, ClusterWide,

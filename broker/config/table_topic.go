@@ -56,7 +56,7 @@ var (
 	TopicMessageTimestampBeforeMaxMs = topicKey[int64]("message.timestamp.before.max.ms", "9223372036854775807", atLeast(0), Medium,
 		"How far a record's CreateTime may be in the past, in milliseconds. The broker rejects batches with older records.", from(LogMessageTimestampBeforeMaxMs))
 	TopicMessageTimestampAfterMaxMs = topicKey[int64]("message.timestamp.after.max.ms", "3600000", atLeast(0), Medium,
-		"How far a record's CreateTime may be in the future, in milliseconds. The broker rejects batches with later records.", from(LogMessageTimestampAfterMaxMs))
+		"How far a record's CreateTime may be in the future, in milliseconds. The broker rejects batches with later records.", from(LogMessageTimestampAfterMaxMs), inKafka3("9223372036854775807"))
 	TopicLeaderReplicationThrottledReplicas = topicKey[[]string]("leader.replication.throttled.replicas", "", Rule{kind: throttledReplicas}, Medium,
 		"The replicas that are throttled to leader.replication.throttled.rate as leaders, given as partition:broker pairs. * means all replicas.")
 	TopicFollowerReplicationThrottledReplicas = topicKey[[]string]("follower.replication.throttled.replicas", "", Rule{kind: throttledReplicas}, Medium,

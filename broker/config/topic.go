@@ -44,7 +44,7 @@ func (v Values) topicValue(d *Def, overrides map[string]string) (string, bool) {
 		}
 		return value, true
 	}
-	return d.Default, !d.Null
+	return v.defaultOf(d), !d.Null
 }
 
 // TopicConfig is a topic's effective configuration. Sizes are in bytes, times in

@@ -302,7 +302,7 @@ func (v Values) value(d *Def) (string, bool) {
 			break
 		}
 	}
-	return d.Default, !d.Null
+	return v.defaultOf(d), !d.Null
 }
 
 // onlyStatic reports whether a read-only key is unknown to Kafka. As in Kafka, a dynamic change can store such a key, so it must not count there.
