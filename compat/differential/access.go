@@ -66,17 +66,7 @@ func compareAccess(ctx context.Context, o options, r *report, open bool, allowed
 	if err != nil {
 		return err
 	}
-	for _, of := range results {
-		for run, result := range of {
-			for i, response := range result.responses {
-				if run.file.name == matrixName(open) {
-					result.responses[i].fields = verdict(response.fields)
-				} else {
-					sortACLs(response.fields)
-				}
-			}
-		}
-	}
+	keepVerdicts(results, matrixName(open))
 	before := *r
 	r.results(runs, results[0], results[1], allowed)
 	if o.whole() && !open {
@@ -197,6 +187,21 @@ func outerVersions(runs []*run) (kept []*run) {
 		}
 	}
 	return kept
+}
+
+// keepVerdicts reduces the responses in the file `matrix` to their verdicts, and sorts the ACLs in the others.
+func keepVerdicts(results [2]map[*run]result, matrix string) {
+	for _, of := range results {
+		for run, result := range of {
+			for i, response := range result.responses {
+				if run.file.name == matrix {
+					result.responses[i].fields = verdict(response.fields)
+				} else {
+					sortACLs(response.fields)
+				}
+			}
+		}
+	}
 }
 
 // verdict returns the parts of a response that rights decide: error codes, authorized operations, the names of the listed items, and whether

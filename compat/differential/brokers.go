@@ -53,8 +53,8 @@ func settings() []string {
 }
 
 // startKafka starts an empty Apache Kafka with the script compat/kafka/kafka. The
-// script installs it if necessary.
-func startKafka(ctx context.Context, work string, settings []string) (broker, error) {
+// script installs it if necessary. An empty release selects the newest.
+func startKafka(ctx context.Context, work, release string, settings []string) (broker, error) {
 	tool := filepath.Join("compat", "kafka", "kafka")
 	if _, err := os.Stat(tool); err != nil {
 		return broker{}, fmt.Errorf("run this command in the module's directory: %w", err)
@@ -76,12 +76,11 @@ func startKafka(ctx context.Context, work string, settings []string) (broker, er
 	}
 	kafka := func(args ...string) error {
 		cmd := exec.CommandContext(ctx, tool, args...)
-		cmd.Env = append(os.Environ(), "KAFKA_STATE="+work)
 		// `clean` stops the broker. This must work even if ctx is cancelled, so this command gets no ctx.
 		if args[0] == "clean" {
 			cmd = exec.Command(tool, args...)
-			cmd.Env = append(os.Environ(), "KAFKA_STATE="+work)
 		}
+		cmd.Env = append(os.Environ(), "KAFKA_STATE="+work, "KAFKA_RELEASE="+release)
 		// Use a file, not a pipe. The broker inherits the script's output, and runs longer than the script. With a
 		// pipe, Run would wait until the broker ends.
 		log, err := os.OpenFile(filepath.Join(work, "kafka.log"), os.O_CREATE|os.O_APPEND|os.O_RDWR, 0o600)

@@ -222,6 +222,7 @@ type response struct {
 func (r response) String() string { return r.fields.String() }
 
 func (cl *client) read(c *conn, s *step, within time.Duration) (response, error) {
+	fetch, isFetch := c.waiting[0].Request.(*kmsg.FetchRequest)
 	fields, raw, err := c.receive(cl.symbols, within)
 	if err != nil {
 		return response{}, err
@@ -230,8 +231,13 @@ func (cl *client) read(c *conn, s *step, within time.Duration) (response, error)
 	if raw == nil {
 		c.Close()
 		delete(cl.conns, s.conn)
+		return response{fields: fields}, nil
 	}
-	return response{fields, raw}, nil
+	got := response{fields, raw}
+	if isFetch && fetch.Version <= lastMessageSetFetch {
+		return got, cl.consume(c, fetch, got)
+	}
+	return got, nil
 }
 
 func (cl *client) collect(s *step, vars variables) (*stepResponse, error) {

@@ -1,7 +1,8 @@
 // Command differential sends identical requests to fresh Blumfeld and Apache Kafka brokers and compares the responses
-// field by field. It covers every version of every API that Blumfeld serves.
+// field by field. It covers every version of every API that Blumfeld serves: those that Kafka 4 removed are compared with
+// Kafka 3.9, with -kafka3.
 //
-//	go run ./compat/differential [-access] [-run PATTERN] [-v]
+//	go run ./compat/differential [-access | -kafka3] [-run PATTERN] [-v]
 //
 // Test cases, called rows, are in the `rows` directory; README.md describes their format. The run fails on any
 // difference that the `differences` file does not list, and on unused entries in that file. IDs and timestamps
@@ -36,6 +37,7 @@ type options struct {
 	ours    string // address of the broker to compare; empty for a new Blumfeld
 	self    bool
 	access  bool
+	kafka3  bool
 }
 
 // whole reports whether all rows run, and Blumfeld is one of the two brokers. Only then can a row or a difference be missed.
@@ -48,6 +50,7 @@ func main() {
 	flag.StringVar(&o.ours, "ours", "", "compare the broker at host:port instead of Blumfeld; it must have no data yet")
 	flag.BoolVar(&o.self, "self", false, "compare Apache Kafka with itself; any difference is an error in the rows")
 	flag.BoolVar(&o.access, "access", false, "compare the authorizers, with the rows in the folder access")
+	flag.BoolVar(&o.kafka3, "kafka3", false, "compare the versions that Kafka 4 removed with Kafka 3.9")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -58,6 +61,9 @@ func main() {
 			compare = access
 		} else if o.whole() {
 			r.chances = secondChances
+		}
+		if o.kafka3 {
+			compare = compareKafka3
 		}
 		if err = compare(ctx, o, &r); err == nil {
 			r.sum()
@@ -158,16 +164,20 @@ func start(ctx context.Context, o options, settings []string) (kafka, ours broke
 		}
 		return errors.Join(append(errs, os.RemoveAll(work))...)
 	}
-	if kafka, err = startKafka(ctx, work, settings); err != nil {
+	release, likeKafka := "", "blumfeld.legacy.clients.enable=false"
+	if o.kafka3 {
+		release, likeKafka = "3.9", "blumfeld.kafka.defaults=3"
+	}
+	if kafka, err = startKafka(ctx, work, release, settings); err != nil {
 		return kafka, ours, nil, errors.Join(err, end())
 	}
 	switch {
 	case o.self:
-		ours, err = startKafka(ctx, work, settings)
+		ours, err = startKafka(ctx, work, release, settings)
 	case o.ours != "":
 		ours = broker{addr: o.ours}
 	default:
-		ours, err = startBlumfeld(ctx, work, settings)
+		ours, err = startBlumfeld(ctx, work, append(settings, likeKafka))
 	}
 	if err != nil {
 		return kafka, ours, nil, errors.Join(err, end())

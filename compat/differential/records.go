@@ -17,6 +17,8 @@ import (
 //	      header=TEXT txn=true control=true base=0)
 //	                   a record batch with n records. ts is the first timestamp, and step is the time
 //	                   between two records, both in ms. damage=KIND makes the batch invalid, see damaged
+//	messages(…)        messages of format v0 or v1, see makeMessages
+//	wrap(…)            a compressed message of format v0 or v1, see makeWrapper
 //	hex(00ff)          the bytes 0 and 255
 //	concat(A B …)      A, B and so on, without a gap
 //	i16(-1) str(x) …   one field in the wire format, see primitive
@@ -24,6 +26,10 @@ func (v value) call(vars variables) ([]byte, error) {
 	switch v.text {
 	case "batch":
 		return makeBatch(v.items, vars)
+	case "messages":
+		return makeMessages(v.items, vars)
+	case "wrap":
+		return makeWrapper(v.items, vars)
 	case "hex":
 		var text string
 		for _, it := range v.items {
