@@ -95,16 +95,20 @@ func testDynamicTopicSettings(t *testing.T) {
 			func(c *client, topic string) string { return c.produced(topic, 1, rawclient.Batch(1, 10)) }, "accepted", "INVALID_RECORD"},
 		{"message.timestamp.before.max.ms", "1000", "log.message.timestamp.before.max.ms",
 			func(c *client, topic string) string { return c.produced(topic, 1, batchAt(1)) }, "accepted", "INVALID_TIMESTAMP"},
+		{"message.timestamp.difference.max.ms", "86400000", "log.message.timestamp.difference.max.ms",
+			func(c *client, topic string) string {
+				return c.produced(topic, 1, batchAt(time.Now().Add(2*time.Hour).UnixMilli()))
+			}, "INVALID_TIMESTAMP", "accepted"},
 		{"message.timestamp.type", "LogAppendTime", "log.message.timestamp.type",
 			func(c *client, topic string) string {
 				r := ask[*kmsg.ProduceResponse](c, rawclient.Produce(topic, 0, 1, batchAt(1)))
 				return fmt.Sprint(r.Topics[0].Partitions[0].LogAppendTime > 0)
 			}, "false", "true"},
-		{"segment.bytes", "1048576", "log.segment.bytes",
+		{"segment.bytes", "1024", "log.segment.bytes",
 			func(c *client, topic string) string {
 				was := segments(t, disk, topic)
 				for range 3 {
-					c.produced(topic, 1, rawclient.Batch(1, 600_000))
+					c.produced(topic, 1, rawclient.Batch(1, 600))
 				}
 				return fmt.Sprint(segments(t, disk, topic) > was)
 			}, "false", "true"},

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/config"
+	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 	"blumfeld/integration/wait"
 	"blumfeld/logstore/vfs"
@@ -67,7 +68,7 @@ func testMigrateGroups(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, kv := range kvs {
-			if strings.HasPrefix(kv.Key, "groups/g/") || kv.Key == "meta/format" && string(kv.Value) != "6" {
+			if strings.HasPrefix(kv.Key, "groups/g/") || kv.Key == "meta/format" && string(kv.Value) != fmt.Sprint(metadata.NewestFormat) {
 				t.Errorf("the store still has the key %s with the value %q of the older version", kv.Key, kv.Value)
 			}
 		}

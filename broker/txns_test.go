@@ -2,9 +2,11 @@ package broker
 
 import (
 	"encoding/binary"
+	"fmt"
 	"strings"
 	"testing"
 
+	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 )
 
@@ -40,7 +42,7 @@ func TestOldTransactionalIDs(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, kv := range kvs {
-			if strings.HasPrefix(kv.Key, "txns/t/") || kv.Key == "meta/format" && string(kv.Value) != "6" {
+			if strings.HasPrefix(kv.Key, "txns/t/") || kv.Key == "meta/format" && string(kv.Value) != fmt.Sprint(metadata.NewestFormat) {
 				t.Errorf("the store still has the key %s with the value %q of the older version", kv.Key, kv.Value)
 			}
 		}

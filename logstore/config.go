@@ -34,6 +34,7 @@ type Config struct {
 	LogAppendTime        bool    // message.timestamp.type is LogAppendTime
 	TimestampBeforeMaxMs int64   // message.timestamp.before.max.ms
 	TimestampAfterMaxMs  int64   // message.timestamp.after.max.ms
+	NoDownconversion     bool    // message.downconversion.enable is false; enforced by the broker
 	Preallocate          bool    // preallocate: fully preallocate segments of up to maxPreallocation bytes
 
 	Tiered bool // remote.storage.enable: the leader applies retention by moving the log start offset

@@ -154,10 +154,12 @@ func awaitApplied(ctx context.Context, d *Deps, revision int64) {
 // precedence over the broker's.
 func createdConfigs(active, own config.Values, t *metadata.Topic) []kmsg.CreateTopicsResponseTopicConfig {
 	out := []kmsg.CreateTopicsResponseTopicConfig{}
-	entries := own.CreatedTopic(t.Configs)
-	for i, e := range active.CreatedTopic(t.Configs) {
-		if e.Source == config.SourceDefault {
-			e = entries[i]
+	ofController := active.CreatedTopic(t.Configs)
+	for _, e := range own.CreatedTopic(t.Configs) {
+		// The two lists can differ in the keys that Kafka 4 removed.
+		i := slices.IndexFunc(ofController, func(other config.Entry) bool { return other.Name == e.Name })
+		if i >= 0 && ofController[i].Source != config.SourceDefault {
+			e = ofController[i]
 		}
 		c := kmsg.NewCreateTopicsResponseTopicConfig()
 		c.Name = e.Name

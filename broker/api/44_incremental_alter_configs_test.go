@@ -262,7 +262,7 @@ func TestAlterConfigs(t *testing.T) {
 	for _, c := range []struct{ change, want, left string }{
 		{"2:t retention.ms 9;segment.ms 8", "2:t e0 null", "9 8"},
 		{"2:t segment.ms 7", "2:t e0 null", "604800000 7"}, // retention.ms has its default again
-		{"2:t segment.bytes 5", "2:t e40 Invalid value 5 for configuration segment.bytes: Value must be at least 1048576", "604800000 7"},
+		{"2:t segment.bytes 5", "2:t e40 Invalid value 5 for configuration segment.bytes: Value must be at least 14", "604800000 7"},
 		{`2:t retention.ms \0`, "2:t e42 Null value not supported for : retention.ms", "604800000 7"},
 		{"2:t nosuch 1", "2:t e40 Unknown topic config name: nosuch", "604800000 7"},
 		{"2:t retention.ms 1;retention.ms 2", "2:t e42 Error due to duplicate config keys", "604800000 7"},

@@ -19,6 +19,9 @@ func ConfigRules(values config.Values, nodeID int32, image func() *metadata.Imag
 	listDefault func(metadata.ConfigResource, string) (value string, isList, known bool),
 ) {
 	validate = func(r metadata.ConfigResource, configs map[string]string) error {
+		if err := checkKafka3Settings(image(), r, configs); err != nil {
+			return err
+		}
 		effective := EffectiveConfig(values, nodeID, image())
 		switch r.Type {
 		case metadata.ResourceBroker:

@@ -31,9 +31,11 @@ func checkOnlyForCluster(broker map[string]string) error {
 }
 
 // IsSet reports whether the user has given the key a value, even if this is the default.
-func (k BrokerKey[T]) IsSet(v Values) bool {
+func (k BrokerKey[T]) IsSet(v Values) bool { return v.isSet(k.def) }
+
+func (v Values) isSet(d *Def) bool {
 	for _, l := range v.layers() {
-		if _, ok := l.values[k.Name()]; ok && (l.source != SourceStatic || !v.implied[k.Name()]) {
+		if _, ok := l.values[d.Name]; ok && (l.source != SourceStatic || !v.implied[d.Name]) {
 			return true
 		}
 	}

@@ -72,8 +72,7 @@ type Def struct {
 	Applied bool
 	// ofRegistry is true for the topic keys of the schema registry. Kafka lacks them, so DescribeConfigs shows them only if they are set.
 	ofRegistry bool
-	// kafka3Default is the default in Kafka 3.9, or nil if it is the same as Default. See Values.defaultOf.
-	kafka3Default *string
+	kafka3     kafka3Def
 	// synonyms are the broker keys that give a topic key or group key its default, the highest priority first.
 	synonyms []synonym
 }

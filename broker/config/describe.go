@@ -29,7 +29,7 @@ type Synonym struct {
 // An empty list means all keys.
 func (v Values) DescribeBroker(only []string) []Entry {
 	v = v.inEffect().withTierSwitch()
-	keys := shown(BrokerDefs(), nil)
+	keys := v.withRemoved(BrokerDefs(), shown(BrokerDefs(), nil))
 	for _, l := range v.layers() {
 		for key := range l.values {
 			keys[key] = true
@@ -55,7 +55,8 @@ func (v Values) DescribeClusterDefaults(only []string) []Entry {
 
 // DescribeTopic returns the keys of a topic with these overrides.
 func (v Values) DescribeTopic(overrides map[string]string, only []string) []Entry {
-	return describe(shown(TopicDefs(), overrides), only, func(key string) Entry {
+	v = v.forTopic(overrides)
+	return describe(v.withRemoved(TopicDefs(), shown(TopicDefs(), overrides)), only, func(key string) Entry {
 		e := newEntry(key, TopicDefs())
 		d, known := TopicDefs().Lookup(key)
 		if known {
@@ -118,7 +119,8 @@ func DescribeClientMetrics(settings map[string]string, only []string) []Entry {
 // with these overrides. Unlike DescribeTopic, it also accepts log.retention.hours
 // as the source of retention.ms.
 func (v Values) CreatedTopic(overrides map[string]string) []Entry {
-	return describe(shown(TopicDefs(), overrides), nil, func(key string) Entry {
+	v = v.forTopic(overrides)
+	return describe(v.withRemoved(TopicDefs(), shown(TopicDefs(), overrides)), nil, func(key string) Entry {
 		e := newEntry(key, TopicDefs())
 		if given, ok := overrides[key]; ok {
 			e.Value, e.Source = pointer(given), SourceTopic
@@ -155,7 +157,7 @@ func describe(keys map[string]bool, only []string, entry func(key string) Entry)
 func shown(t *Defs, set map[string]string) map[string]bool {
 	keys := map[string]bool{}
 	for d := range t.All() {
-		if !d.Internal && !d.ofRegistry && d != TopicTierUploadMs.def { // Kafka lacks those
+		if !d.Internal && !d.ofRegistry && !d.kafka3.removed && d != TopicTierUploadMs.def { // Kafka 4 lacks those
 			keys[d.Name] = true
 		}
 	}

@@ -30,5 +30,5 @@
 // logs a warning. A test fails if an exported property is never read, or if code looks up a property by name.
 // docs/reference/properties.md is generated from the declarations.
 //
-// quickstart.go lists the defaults that differ from Kafka's.
+// quickstart.go lists the defaults that differ from Kafka's. kafka3.go adds the keys, values and defaults of Kafka 3.9.
 package config

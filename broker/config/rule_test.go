@@ -85,7 +85,8 @@ func TestParseTopicAndGroup(t *testing.T) {
 		{"leader.replication.throttled.replicas", ",", ","},
 		{"leader.replication.throttled.replicas", "*,0:1", "!Invalid value [*, 0:1] for configuration leader.replication.throttled.replicas: " + throttled},
 		{"leader.replication.throttled.replicas", "0:1:2", "!Invalid value [0:1:2] for configuration leader.replication.throttled.replicas: " + throttled},
-		{"segment.bytes", "1048575", "!…Value must be at least 1048576"},
+		{"segment.bytes", "13", "!…Value must be at least 14"},
+		{"segment.bytes", "14", "14"},
 		{"internal.segment.bytes", "1", "1"},
 	} {
 		d, _ := TopicDefs().Lookup(tc.key)

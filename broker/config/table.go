@@ -70,7 +70,16 @@ func internal(d *Def) { d.Internal = true }
 func ofRegistry(d *Def) { d.ofRegistry = true }
 
 // inKafka3 gives the default that a key had in Kafka 3.9.
-func inKafka3(def string) trait { return func(d *Def) { d.kafka3Default = &def } }
+func inKafka3(def string) trait { return func(d *Def) { d.kafka3.def = &def } }
+
+// unsetInKafka3 gives the value with which a properties file for Kafka 3.9 leaves a key unset.
+func unsetInKafka3(value string) trait { return func(d *Def) { d.kafka3.unset = &value } }
+
+// removedInKafka4 marks a key of Kafka 3.9 that Kafka 4 lacks.
+func removedInKafka4(d *Def) { d.kafka3.removed = true }
+
+// minimumInKafka4 gives Kafka 4's minimum for a key whose rule is that of Kafka 3.9.
+func minimumInKafka4(n int64) trait { return func(d *Def) { d.kafka3.minimum = n } }
 
 // from names a broker key that gives a topic key or group key its default (Kafka's ServerTopicConfigSynonyms and
 // GroupConfig.brokerSynonym). Of several such keys, the first that has a value applies.

@@ -4,11 +4,11 @@ package config
 // and all keys that fit in no other table of this package.
 var (
 	NodeID = brokerKey[int]("node.id", null, atLeast(0), High, ReadOnly,
-		"The ID of this node. It must be unique among the cluster's brokers and controllers.")
+		"The ID of this node. It must be unique among the cluster's brokers and controllers.", unsetInKafka3("-1"))
 	BrokerID = brokerKey[int]("broker.id", "-1", Rule{}, High, ReadOnly,
 		"The legacy name of node.id. If both are set, they must be equal.")
 	ProcessRoles = brokerKey[[]string]("process.roles", null, fullList("broker", "controller"), High, ReadOnly,
-		"The roles of this node: broker, controller, or both.")
+		"The roles of this node: broker, controller, or both.", unsetInKafka3(""))
 	BrokerRack = brokerKey[string]("broker.rack", null, Rule{}, Medium, ReadOnly,
 		"The rack or zone of this broker. Replicas are spread over racks, and consumers can read from a replica in their rack.")
 	NumPartitions = brokerKey[int]("num.partitions", "1", atLeast(1), Medium, ReadOnly,

@@ -12,11 +12,11 @@ var (
 	GroupMaxSize = brokerKey[int]("group.max.size", "2147483647", atLeast(1), Medium, ReadOnly,
 		"The maximum number of members in a classic group.")
 	_ = brokerKey[int]("group.coordinator.threads", "4", atLeast(1), High, ReadOnly,
-		"The number of threads that handle requests for groups.", noEffect)
+		"The number of threads that handle requests for groups.", noEffect, inKafka3("1"))
 	_ = brokerKey[int]("group.coordinator.background.threads", "2", atLeast(1), High, ReadOnly,
 		"The number of threads for background coordinator work, such as resolving regular expressions.", noEffect)
 	_ = brokerKey[int]("group.coordinator.append.linger.ms", "-1", atLeast(-1), Medium, ReadOnly,
-		"How long a coordinator batches writes before committing them, in milliseconds. -1 adapts the time to the load.", noEffect)
+		"How long a coordinator batches writes before committing them, in milliseconds. -1 adapts the time to the load.", noEffect, inKafka3("10"))
 	_ = brokerKey[int]("group.coordinator.cached.buffer.max.bytes", "1048588", atLeast(524288), Medium, ClusterWide,
 		"The largest write buffer that a coordinator keeps for reuse, in bytes.", noEffect)
 	GroupCoordinatorRebalanceProtocols = brokerKey[[]string]("group.coordinator.rebalance.protocols", "classic,consumer,streams", fullList("consumer", "classic", "share", "streams"), Medium, ReadOnly,

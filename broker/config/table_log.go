@@ -11,8 +11,8 @@ var (
 		"The log directories excluded from new partition placement, or * for all.")
 	_ = brokerKey[int64]("log.dir.failure.timeout.ms", "30000", atLeast(1), Low, ReadOnly,
 		"How long a broker tries to report a failed log directory to the controller before shutting down, in milliseconds.", noEffect)
-	LogSegmentBytes = brokerKey[int]("log.segment.bytes", "1073741824", atLeast(1048576), High, ClusterWide,
-		"The maximum size of a segment file, in bytes. The broker rolls a new segment at this size.")
+	LogSegmentBytes = brokerKey[int]("log.segment.bytes", "1073741824", atLeast(14), High, ClusterWide,
+		"The maximum size of a segment file, in bytes. The broker rolls a new segment at this size.", minimumInKafka4(1<<20))
 	LogRollMs = brokerKey[int64]("log.roll.ms", null, Rule{}, High, ClusterWide,
 		"The segment age at which the broker rolls a new segment, in milliseconds. If unset, log.roll.hours applies.")
 	LogRollHours = brokerKey[int]("log.roll.hours", "168", atLeast(1), High, ReadOnly,
@@ -57,6 +57,12 @@ var (
 		"How far a record's CreateTime may be in the past, in milliseconds. The broker rejects batches with older records.")
 	LogMessageTimestampAfterMaxMs = brokerKey[int64]("log.message.timestamp.after.max.ms", "3600000", atLeast(0), Medium, ClusterWide,
 		"How far a record's CreateTime may be in the future, in milliseconds. The broker rejects batches with later records.", inKafka3("9223372036854775807"))
+	LogMessageTimestampDifferenceMaxMs = brokerKey[int64]("log.message.timestamp.difference.max.ms", "9223372036854775807", atLeast(0), Medium, ClusterWide,
+		"How far a record's CreateTime may be from the broker's time, in milliseconds. It applies in each direction that has no limit of its own.", removedInKafka4)
+	LogMessageDownconversionEnable = brokerKey[bool]("log.message.downconversion.enable", "true", Rule{}, Low, ClusterWide,
+		"Whether the broker converts records to message format v0 or v1 for old consumers. If false, their fetches fail.", removedInKafka4)
+	logMessageFormatVersion = brokerKey[string]("log.message.format.version", "3.0-IV1", Rule{}, Medium, ClusterWide,
+		"The Kafka version whose message format the log uses. As in Kafka 3, the log always uses format v2.", removedInKafka4, noEffect)
 	LogCleanerEnable = brokerKey[bool]("log.cleaner.enable", "true", Rule{}, Medium, ReadOnly,
 		"Whether the broker compacts partitions.")
 	LogCleanerThreads = brokerKey[int]("log.cleaner.threads", "1", atLeast(0), Medium, ClusterWide,
@@ -80,7 +86,7 @@ var (
 	LogCleanerMaxCompactionLagMs = brokerKey[int64]("log.cleaner.max.compaction.lag.ms", "9223372036854775807", atLeast(1), Medium, ClusterWide,
 		"The maximum time before a record is compacted, in milliseconds. This deadline overrides log.cleaner.min.cleanable.ratio.")
 	NumRecoveryThreadsPerDataDir = brokerKey[int]("num.recovery.threads.per.data.dir", "2", atLeast(1), High, ClusterWide,
-		"The number of threads per log directory that recover logs at startup and flush them at shutdown. Each thread processes several logs concurrently.")
+		"The number of threads per log directory that recover logs at startup and flush them at shutdown. Each thread processes several logs concurrently.", inKafka3("1"))
 	ProducerIDExpirationMs = brokerKey[int]("producer.id.expiration.ms", "86400000", atLeast(1), Low, ClusterWide,
 		"The time after which an idle producer's sequence numbers expire, in milliseconds.")
 	LogLocalRetentionMs = brokerKey[int64]("log.local.retention.ms", "-2", atLeast(-2), Medium, ClusterWide,

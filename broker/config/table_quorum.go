@@ -36,7 +36,7 @@ var (
 		"Allows securing the controller listener of a running cluster. With `accept`, the listener also accepts PLAINTEXT connections. With `use`, the node's outgoing connections use PLAINTEXT as well.")
 	MetadataLogDir = brokerKey[string]("metadata.log.dir", null, Rule{}, High, ReadOnly,
 		"The directory that stores cluster metadata. Defaults to the first directory in log.dirs.")
-	_ = brokerKey[int]("metadata.log.segment.bytes", "1073741824", atLeast(8388608), High, ReadOnly,
+	_ = brokerKey[int]("metadata.log.segment.bytes", "1073741824", atLeast(12), High, ReadOnly,
 		"The size of a metadata log file, in bytes.", noEffect)
 	_ = brokerKey[int64]("metadata.log.segment.ms", "604800000", Rule{}, High, ReadOnly,
 		"The age of a metadata log file at which a new one is started, in milliseconds.", noEffect)

@@ -23,11 +23,11 @@ var (
 	_ = brokerKey[int64]("remote.log.index.file.cache.total.size.bytes", "1073741824", atLeast(1), Low, ClusterWide,
 		"The local disk space for caching remote index files, in bytes.", noEffect)
 	_ = brokerKey[int]("remote.log.manager.thread.pool.size", "2", atLeast(1), Medium, ReadOnly,
-		"The number of threads that schedule tasks on remote segments.", noEffect)
+		"The number of threads that schedule tasks on remote segments.", noEffect, inKafka3("10"))
 	RemoteLogManagerCopierThreadPoolSize = brokerKey[int]("remote.log.manager.copier.thread.pool.size", "10", atLeast(1), Medium, ClusterWide,
-		"The number of threads that copy segments to remote storage.")
+		"The number of threads that copy segments to remote storage.", unsetInKafka3("-1"))
 	remoteLogManagerExpirationThreadPoolSize = brokerKey[int]("remote.log.manager.expiration.thread.pool.size", "10", atLeast(1), Medium, ClusterWide,
-		"The number of threads that delete expired remote segments.", noEffect)
+		"The number of threads that delete expired remote segments.", noEffect, unsetInKafka3("-1"))
 	remoteLogManagerFollowerThreadPoolSize = brokerKey[int]("remote.log.manager.follower.thread.pool.size", "2", atLeast(1), Medium, ClusterWide,
 		"The number of threads that read remote metadata for partitions whose leader is another broker.", noEffect)
 	RemoteLogManagerTaskIntervalMs = brokerKey[int64]("remote.log.manager.task.interval.ms", "30000", atLeast(1), Low, ReadOnly,

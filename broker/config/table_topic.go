@@ -3,8 +3,8 @@ package config
 // The topic keys in Kafka's order. If several values are
 // invalid, the client gets the error of the first key in this order.
 var (
-	TopicSegmentBytes = topicKey[int]("segment.bytes", "1073741824", atLeast(1048576), Medium,
-		"The maximum size of a segment file, in bytes. The broker rolls a new segment at this size.", from(LogSegmentBytes))
+	TopicSegmentBytes = topicKey[int]("segment.bytes", "1073741824", atLeast(14), Medium,
+		"The maximum size of a segment file, in bytes. The broker rolls a new segment at this size.", from(LogSegmentBytes), minimumInKafka4(1<<20))
 	TopicSegmentMs = topicKey[int64]("segment.ms", "604800000", atLeast(1), Medium,
 		"The segment age at which the broker rolls a new segment, in milliseconds.", from(LogRollMs), fromUnit(LogRollHours, hourMs))
 	TopicSegmentJitterMs = topicKey[int64]("segment.jitter.ms", "0", atLeast(0), Medium,
@@ -79,6 +79,16 @@ var (
 		"Whether remote segments are deleted when remote storage is disabled.")
 	TopicErrorsDeadLetterQueueGroupEnable = topicKey[bool]("errors.deadletterqueue.group.enable", "false", Rule{}, Medium,
 		"Whether share groups may use this topic as their dead-letter queue (KIP-1191).")
+)
+
+// The topic keys that Kafka 4.0 removed.
+var (
+	TopicMessageTimestampDifferenceMaxMs = topicKey[int64]("message.timestamp.difference.max.ms", "9223372036854775807", atLeast(0), Medium,
+		"How far a record's CreateTime may be from the broker's time, in milliseconds. It applies in each direction that has no limit of its own.", from(LogMessageTimestampDifferenceMaxMs), removedInKafka4)
+	TopicMessageDownconversionEnable = topicKey[bool]("message.downconversion.enable", "true", Rule{}, Low,
+		"Whether the broker converts records to message format v0 or v1 for old consumers. If false, their fetches fail.", from(LogMessageDownconversionEnable), removedInKafka4)
+	_ = topicKey[string]("message.format.version", "3.0-IV1", Rule{}, Medium,
+		"The Kafka version whose message format the log uses. As in Kafka 3, the log always uses format v2.", from(logMessageFormatVersion), removedInKafka4, noEffect)
 )
 
 // The topic keys for tests and tuning.

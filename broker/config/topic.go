@@ -33,8 +33,9 @@ func (v Values) topicValue(d *Def, overrides map[string]string) (string, bool) {
 			return normal, true
 		}
 	}
+	v = v.forTopic(overrides)
 	for _, s := range d.synonyms {
-		value, ok := v.value(s.key)
+		value, ok := v.inheritedValue(s.key)
 		if !ok {
 			continue
 		}
@@ -45,6 +46,17 @@ func (v Values) topicValue(d *Def, overrides map[string]string) (string, bool) {
 		return value, true
 	}
 	return v.defaultOf(d), !d.Null
+}
+
+// TopicDefaults returns the value of each key for a topic without overrides, including the keys that DescribeTopic omits.
+func (v Values) TopicDefaults() map[string]string {
+	defaults := make(map[string]string)
+	for d := range TopicDefs().All() {
+		if value, ok := v.topicValue(d, nil); ok {
+			defaults[d.Name] = value
+		}
+	}
+	return defaults
 }
 
 // TopicConfig is a topic's effective configuration. Sizes are in bytes, times in
@@ -65,6 +77,7 @@ type TopicConfig struct {
 	LogAppendTime                         bool // message.timestamp.type
 	TimestampBeforeMaxMs                  int64
 	TimestampAfterMaxMs                   int64
+	Downconversion                        bool   // message.downconversion.enable
 	CompressionType                       string // producer, uncompressed, gzip, snappy, lz4, zstd
 	GzipLevel, LZ4Level, ZstdLevel        int    // GzipLevel -1 means gzip's default
 	MinInSyncReplicas                     int
@@ -98,8 +111,9 @@ func (v Values) Topic(overrides map[string]string) TopicConfig {
 		MaxMessageBytes:        TopicMaxMessageBytes.Of(v, overrides),
 		MaxDecompressedBytes:   TopicMaxDecompressedMessageBytes.Of(v, overrides),
 		LogAppendTime:          TopicMessageTimestampType.Of(v, overrides) == "LogAppendTime",
-		TimestampBeforeMaxMs:   TopicMessageTimestampBeforeMaxMs.Of(v, overrides),
-		TimestampAfterMaxMs:    TopicMessageTimestampAfterMaxMs.Of(v, overrides),
+		TimestampBeforeMaxMs:   v.timestampLimit(TopicMessageTimestampBeforeMaxMs, overrides),
+		TimestampAfterMaxMs:    v.timestampLimit(TopicMessageTimestampAfterMaxMs, overrides),
+		Downconversion:         TopicMessageDownconversionEnable.Of(v, overrides),
 		CompressionType:        TopicCompressionType.Of(v, overrides),
 		GzipLevel:              TopicCompressionGzipLevel.Of(v, overrides),
 		LZ4Level:               TopicCompressionLZ4Level.Of(v, overrides),

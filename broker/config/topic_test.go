@@ -13,7 +13,7 @@ func TestTopicDefaults(t *testing.T) {
 		RetentionMs: 7 * 24 * hourMs, RetentionBytes: -1, FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, FileDeleteDelayMs: 60000,
 		MaxMessageBytes: 1<<20 + 12, MaxDecompressedBytes: math.MaxInt32 - 8, TimestampBeforeMaxMs: math.MaxInt64, TimestampAfterMaxMs: hourMs, CompressionType: "producer",
 		GzipLevel: -1, LZ4Level: 9, ZstdLevel: 3, MinInSyncReplicas: 1, MinCleanableDirtyRatio: 0.5, DeleteRetentionMs: 24 * hourMs,
-		MaxCompactionLagMs: math.MaxInt64, LocalRetentionMs: -2, LocalRetentionBytes: -2,
+		MaxCompactionLagMs: math.MaxInt64, LocalRetentionMs: -2, LocalRetentionBytes: -2, Downconversion: true,
 	}
 	if got != want {
 		t.Errorf("the configuration of a topic without overrides is\n%+v\nwant\n%+v", got, want)
@@ -69,7 +69,7 @@ func TestValidateTopic(t *testing.T) {
 		{"", "log.retention.ms=5", "Unknown topic config name: log.retention.ms"},
 		{"", "retention.ms=-2", "Invalid value -2 for configuration retention.ms: Value must be at least -1"},
 		{"", "cleanup.policy=x;retention.ms=abc;segment.bytes=abc", "Invalid value abc for configuration segment.bytes: Not a number of type INT"},
-		{"", "segment.bytes=5", "Invalid value 5 for configuration segment.bytes: Value must be at least 1048576"},
+		{"", "segment.bytes=5", "Invalid value 5 for configuration segment.bytes: Value must be at least 14"},
 		{"", "min.compaction.lag.ms=10;max.compaction.lag.ms=5", "conflict topic config setting min.compaction.lag.ms (10) > max.compaction.lag.ms (5)"},
 		{"log.cleaner.max.compaction.lag.ms=5", "min.compaction.lag.ms=10", "conflict topic config setting min.compaction.lag.ms (10) > max.compaction.lag.ms (5)"},
 		{"", "errors.deadletterqueue.group.enable=true;confluent.key.schema.validation=true", "A topic with errors.deadletterqueue.group.enable=true cannot use schema validation, because dead letters could be lost."},

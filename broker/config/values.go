@@ -35,6 +35,8 @@ type Values struct {
 	java    jaas.Java
 	joined  bool // see InJoinedCluster
 
+	topicHasDifference bool // see forTopic
+
 	listenerRule func(Listener, Properties) error // see WithListenerRule
 }
 
@@ -48,6 +50,7 @@ func (w Warning) String() string { return w.Key + ": " + w.Text }
 // for an unknown key suggests the most similar known key. Warnings are sorted by
 // key.
 func Parse(given Properties) (Values, []Warning, error) {
+	given = translateKafka3(given)
 	v := Values{static: maps.Clone(map[string]string(given)), implied: map[string]bool{}}
 	if v.static == nil {
 		v.static = map[string]string{}
@@ -153,8 +156,11 @@ func Known(key string) (known bool, similar string) {
 }
 
 // idle reports whether the key has no effect on this broker and the value is not
-// the default.
-func (d *Def) idle(normal string) bool { return !d.Applied && (d.Null || normal != d.Default) }
+// its default in Kafka 3 or 4.
+func (d *Def) idle(normal string) bool {
+	isDefault := (!d.Null && normal == d.Default) || (d.kafka3.def != nil && normal == *d.kafka3.def)
+	return !d.Applied && !isDefault
+}
 
 // WithoutEffect returns the reason why a valid value has no effect when it is set
 // at run time, or "" if it has an effect. Kafka accepts unknown dynamic broker

@@ -39,6 +39,7 @@ func Log(c config.TopicConfig) logstore.Config {
 		LogAppendTime:        c.LogAppendTime,
 		TimestampBeforeMaxMs: c.TimestampBeforeMaxMs,
 		TimestampAfterMaxMs:  c.TimestampAfterMaxMs,
+		NoDownconversion:     !c.Downconversion,
 		Compression:          compression(c),
 		Preallocate:          c.Preallocate,
 	}

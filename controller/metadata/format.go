@@ -25,8 +25,10 @@ const (
 	Format5 int16 = 5
 	// Format6: each log has a lineage, and replicas compare it instead of their leader epochs.
 	Format6 int16 = 6
+	// Format7: topic and broker configurations can have the keys and values that only Kafka 3 accepts.
+	Format7 int16 = 7
 
-	NewestFormat = Format6
+	NewestFormat = Format7
 )
 
 // errFormat is returned for a store with a level that this program cannot read.

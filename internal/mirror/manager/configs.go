@@ -60,16 +60,25 @@ type configurer struct {
 	spec     mirror.Spec
 	values   config.Values
 	defaults map[string]string
+	format   int16 // of the cluster
 }
 
-func newConfigurer(spec mirror.Spec, values config.Values) configurer {
-	c := configurer{spec, values, make(map[string]string)}
-	for _, e := range values.DescribeTopic(nil, nil) {
-		if e.Value != nil {
-			c.defaults[e.Name] = *e.Value
-		}
+func newConfigurer(spec mirror.Spec, values config.Values, format int16) configurer {
+	return configurer{spec, values, values.TopicDefaults(), format}
+}
+
+// accepts reports whether a topic of this cluster can have a setting.
+func (c configurer) accepts(key, value string) bool {
+	if len(value) > maxValue || config.ValidateTopic(key, value) != nil {
+		return false
 	}
-	return c
+	return c.format >= metadata.Format7 || !config.TopicDefs().OnlyInKafka3(key, value)
+}
+
+// hasEffect is false for a key that this broker only stores. The source's default for it is not worth copying.
+func hasEffect(key string) bool {
+	d, ok := config.TopicDefs().Lookup(key)
+	return ok && d.Applied
 }
 
 // wish returns what makes a topic behave like the source's, and the keys of that topic that are left out.
@@ -78,14 +87,14 @@ func (c configurer) wish(topic string, theirs []sourceConfig) (wish map[string]s
 	splitLimits := slices.ContainsFunc(theirs, func(e sourceConfig) bool { return e.Name == config.TopicMessageTimestampAfterMaxMs.Name() })
 	for _, e := range theirs {
 		keys, own := []string{e.Name}, e.Source == kmsg.ConfigSourceDynamicTopicConfig
-		if e.Name == "message.timestamp.difference.max.ms" && !splitLimits { // before Kafka 3.6
+		if e.Name == config.TopicMessageTimestampDifferenceMaxMs.Name() && !splitLimits { // before Kafka 3.6
 			keys = []string{config.TopicMessageTimestampBeforeMaxMs.Name(), config.TopicMessageTimestampAfterMaxMs.Name()}
 		}
 		for _, key := range keys {
 			_, overridden := c.spec.Configs[key]
 			switch {
-			case e.Value == nil:
-			case travels(key) && len(*e.Value) <= maxValue && config.ValidateTopic(key, *e.Value) == nil:
+			case e.Value == nil || (!own && !hasEffect(key)):
+			case travels(key) && c.accepts(key, *e.Value):
 				if own || keepsRecords(key) || *e.Value != c.defaults[key] {
 					wish[key] = *e.Value
 				}
@@ -163,7 +172,7 @@ func (c configurer) follow(topic string, theirs []sourceConfig, current map[stri
 
 // chosen reports whether a user has given a topic a retention or a compaction that removes more than the source's. `set` is what the mirror has set.
 func (c configurer) chosen(topic string, theirs []sourceConfig, configs, set map[string]string) (retention, compaction bool) {
-	wish, _ := configurer{defaults: c.defaults}.wish(topic, theirs)
+	wish, _ := configurer{defaults: c.defaults, format: c.format}.wish(topic, theirs)
 	more := func(key string) bool {
 		_, overridden := c.spec.Configs[key]
 		return (overridden || !same(configs, set, key)) && removesMore(key, c.effective(wish, key), c.effective(configs, key))

@@ -293,7 +293,7 @@ func (p *planner) checkTopics(ctx context.Context) {
 		p.problems.add("source", "", "", "cannot read the topic configurations: %v", err)
 		return
 	}
-	c := newConfigurer(p.Spec, p.m.o.Values())
+	c := newConfigurer(p.Spec, p.m.o.Values(), p.m.o.Controller.Image().Format())
 	var needed int64
 	for _, t := range p.plan.Topics {
 		here := p.here(t.Name)

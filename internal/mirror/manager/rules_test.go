@@ -33,7 +33,7 @@ func TestConfigurationOfACopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct{ overrides, history, want, warning string }{
-		"invalid values":      {"", "retention.ms=x segment.bytes=14 segment.ms=9", "segment.ms=9", "config_omitted"},
+		"invalid values":      {"", "retention.ms=x segment.bytes=13 segment.ms=9", "segment.ms=9", "config_omitted"},
 		"a vendor's keys":     {"", "confluent.value.schema.validation=true redpanda.remote.read=true", "", "config_omitted"},
 		"an old key":          {"", "message.timestamp.difference.max.ms=9", "message.timestamp.before.max.ms=9 message.timestamp.after.max.ms=9", ""},
 		"tiered here":         {"remote.storage.enable=true", "cleanup.policy=delete", "cleanup.policy=delete remote.storage.enable=true", ""},
@@ -57,7 +57,7 @@ func TestConfigurationOfACopy(t *testing.T) {
 			for key, value := range pairs(state) {
 				theirs = append(theirs, sourceConfig{Name: key, Value: &value, Source: kmsg.ConfigSourceDynamicTopicConfig})
 			}
-			got, last = newConfigurer(mirror.Spec{Configs: pairs(c.overrides)}, values).follow("t", theirs, got, last)
+			got, last = newConfigurer(mirror.Spec{Configs: pairs(c.overrides)}, values, metadata.NewestFormat).follow("t", theirs, got, last)
 		}
 		if !maps.Equal(got, pairs("retention.ms=-1 retention.bytes=-1 "+c.want)) || append(last.Warnings, mirror.Note{})[0].Kind != c.warning ||
 			last.OwnRetention || last.OwnCompaction {
@@ -73,7 +73,7 @@ func TestEmptiedPolicyStaysTheMirrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	policy := func(value string) []sourceConfig { return []sourceConfig{{Name: "cleanup.policy", Value: &value}} }
-	c := newConfigurer(mirror.Spec{}, values)
+	c := newConfigurer(mirror.Spec{}, values, metadata.NewestFormat)
 	configs, noted := c.follow("t", policy("delete"), nil, taken{Anew: true})
 	configs, want := c.follow("t", policy("compact"), configs, noted)
 	if _, got := c.follow("t", policy("compact"), configs, noted); len(got.Warnings) != 1 || !reflect.DeepEqual(got, want) {

@@ -46,7 +46,7 @@ func (m *Manager) syncTopics(ctx context.Context, j *Job, s *survey) (*synced, e
 	if err != nil {
 		return nil, err
 	}
-	c := newConfigurer(j.Spec, m.o.Values())
+	c := newConfigurer(j.Spec, m.o.Values(), image.Format())
 	m.grow(ctx, j, s, y, c, slices.Concat(followed, fresh), theirs)
 	m.configure(ctx, j, y, c, followed, theirs)
 	if err := m.write(ctx, j, y.ops, y.revisions); err != nil && !errors.Is(err, errChanged) { // another broker was faster

@@ -86,8 +86,8 @@ class AdminConfigs {
 
     @Test
     void alterRefused() throws Exception {
-        refused(InvalidConfigurationException.class, "Invalid value -5 for configuration segment.bytes: Value must be at least 1048576",
-                alter(op("segment.bytes", "-5", OpType.SET)));
+        refused(InvalidConfigurationException.class, "Invalid value -5 for configuration retention.ms: Value must be at least -1",
+                alter(op("retention.ms", "-5", OpType.SET)));
         refused(InvalidConfigurationException.class, "Unknown topic config name: no.such.key", alter(op("no.such.key", "1", OpType.SET)));
         ConfigResource unknown = new ConfigResource(ConfigResource.Type.TOPIC, topic.name() + "-nope");
         refused(UnknownTopicOrPartitionException.class,
