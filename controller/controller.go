@@ -72,6 +72,8 @@ type Options struct {
 	UnstableFeatures bool
 	// StaticVoters starts a new cluster at KRaftVersion 0, as controller.quorum.voters does in Kafka.
 	StaticVoters bool
+	// WithoutELR starts a new cluster at EligibleLeaderReplicasVersion 0, as Kafka 3 does.
+	WithoutELR bool
 
 	Logger *slog.Logger // nil disables logging
 	// Images replaces the store watch as the source of metadata images. Only simulations set it.

@@ -79,6 +79,12 @@ func (c *Controller) planClusterMinInsync(img *metadata.Image, ch *change) error
 	return nil
 }
 
+// disableELR is the advice for a change that Kafka 3 accepts.
+//
+// Deviation: Kafka's messages have no advice.
+const disableELR = "To disable ELR, downgrade the feature " + EligibleLeaderReplicasVersion + " to 0, " +
+	"or create the cluster with blumfeld.kafka.defaults=3."
+
 // checkMinInsync rejects removing the cluster default for min.insync.replicas, or altering it for a single broker,
 // while ELR is enabled. configs is the resource's new configuration.
 func (c *Controller) checkMinInsync(img *metadata.Image, ch ConfigChange, configs map[string]string) error {
@@ -88,14 +94,14 @@ func (c *Controller) checkMinInsync(img *metadata.Image, ch ConfigChange, config
 	if ch.Resource.Name == "" {
 		if _, ok := configs[minInsyncReplicas]; !ok {
 			return reject(kerr.InvalidConfig,
-				"Cluster-level %s cannot be removed while ELR is enabled.", minInsyncReplicas)
+				"Cluster-level %s cannot be removed while ELR is enabled. %s", minInsyncReplicas, disableELR)
 		}
 		return nil
 	}
 	for _, op := range ch.Ops {
 		if op.Key == minInsyncReplicas {
 			return reject(kerr.InvalidConfig,
-				"Broker-level %s cannot be altered while ELR is enabled.", minInsyncReplicas)
+				"Broker-level %s cannot be altered while ELR is enabled. %s", minInsyncReplicas, disableELR)
 		}
 	}
 	return nil

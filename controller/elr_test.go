@@ -47,14 +47,14 @@ func TestMinInsyncReplicas(t *testing.T) {
 	}{
 		{"changed", ConfigChange{Resource: defaults, Ops: []ConfigOp{set(minInsyncReplicas, "3")}}, "NONE", map[string]string{"a": "1", minInsyncReplicas: "3"}},
 		{"removed", ConfigChange{Resource: defaults, Ops: []ConfigOp{{Kind: ConfigDelete, Key: minInsyncReplicas}}},
-			"INVALID_CONFIG: Cluster-level min.insync.replicas cannot be removed while ELR is enabled.", map[string]string{"a": "1", minInsyncReplicas: "3"}},
+			"INVALID_CONFIG: Cluster-level min.insync.replicas cannot be removed while ELR is enabled. " + disableELR, map[string]string{"a": "1", minInsyncReplicas: "3"}},
 		{"replaced without the key", ConfigChange{Resource: defaults, Replace: true},
-			"INVALID_CONFIG: Cluster-level min.insync.replicas cannot be removed while ELR is enabled.", map[string]string{"a": "1", minInsyncReplicas: "3"}},
+			"INVALID_CONFIG: Cluster-level min.insync.replicas cannot be removed while ELR is enabled. " + disableELR, map[string]string{"a": "1", minInsyncReplicas: "3"}},
 		{"replaced", ConfigChange{Resource: defaults, Replace: true, Ops: []ConfigOp{set(minInsyncReplicas, "1")}}, "NONE", map[string]string{minInsyncReplicas: "1"}},
 		{"set for one broker", ConfigChange{Resource: broker1, Ops: []ConfigOp{set(minInsyncReplicas, "1")}},
-			"INVALID_CONFIG: Broker-level min.insync.replicas cannot be altered while ELR is enabled.", map[string]string{minInsyncReplicas: "1"}},
+			"INVALID_CONFIG: Broker-level min.insync.replicas cannot be altered while ELR is enabled. " + disableELR, map[string]string{minInsyncReplicas: "1"}},
 		{"removed from one broker", ConfigChange{Resource: broker1, Ops: []ConfigOp{{Kind: ConfigDelete, Key: minInsyncReplicas}}},
-			"INVALID_CONFIG: Broker-level min.insync.replicas cannot be altered while ELR is enabled.", map[string]string{minInsyncReplicas: "1"}},
+			"INVALID_CONFIG: Broker-level min.insync.replicas cannot be altered while ELR is enabled. " + disableELR, map[string]string{minInsyncReplicas: "1"}},
 		{"another key of one broker", ConfigChange{Resource: broker1, Ops: []ConfigOp{set("b", "1")}}, "NONE", map[string]string{minInsyncReplicas: "1"}},
 	} {
 		errs, rev := c.AlterConfigs(testContext(t), []ConfigChange{tt.change}, false)

@@ -129,6 +129,9 @@ func (c *Controller) finalizeFeatures(ctx context.Context, img *metadata.Image) 
 	if c.opts.StaticVoters {
 		delete(levels, KRaftVersion)
 	}
+	if c.opts.WithoutELR {
+		delete(levels, EligibleLeaderReplicasVersion)
+	}
 
 	conds := []store.Cond{store.IfAbsent(metadata.FeaturesKey)}
 	ops := []store.Op{store.Put(metadata.FeaturesKey, metadata.EncodeFeatures(levels))}

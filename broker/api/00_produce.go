@@ -145,6 +145,7 @@ func (o *produceOp) writeTopic(ctx context.Context, i int) {
 		if err := o.writePartition(ctx, &w); err != nil {
 			setProduceError(o.leaders, w.out, name, err)
 			o.recordRejection(&w, err)
+			o.explainFutureTimestamp(&w, err)
 			o.lastErr = err
 		}
 	}

@@ -110,9 +110,9 @@ func TestIncrementalAlterConfigs(t *testing.T) {
 		{"4: leader.replication.throttled.rate - 9", "4: e40 Unknown config name: leader.replication.throttled.rate"},
 		{"4: min.insync.replicas = 2", "4: e0 null"},
 		{"4: min.insync.replicas = 0", "4: e42 Invalid value 0 for configuration min.insync.replicas: Value must be at least 1"},
-		{"4: min.insync.replicas x ", "4: e40 Cluster-level min.insync.replicas cannot be removed while ELR is enabled."},
-		{"4:1 min.insync.replicas = 1", "4:1 e40 Broker-level min.insync.replicas cannot be altered while ELR is enabled."},
-		{"4:1 min.insync.replicas x ", "4:1 e40 Broker-level min.insync.replicas cannot be altered while ELR is enabled."},
+		{"4: min.insync.replicas x ", "4: e40 Cluster-level min.insync.replicas cannot be removed while ELR is enabled." + disableELR},
+		{"4:1 min.insync.replicas = 1", "4:1 e40 Broker-level min.insync.replicas cannot be altered while ELR is enabled." + disableELR},
+		{"4:1 min.insync.replicas x ", "4:1 e40 Broker-level min.insync.replicas cannot be altered while ELR is enabled." + disableELR},
 
 		{"8:1 root = DEBUG", "8:1 e0 null"},
 		{"8:1", "8:1 e0 null"},
@@ -270,9 +270,9 @@ func TestAlterConfigs(t *testing.T) {
 		{"2:missing retention.ms 1", "2:missing e3 The topic 'missing' does not exist.", ""},
 		{"4:1 num.io.threads 10", "4:1 e0 null", ""},
 		{"4:1 num.partitions 10", "4:1 e42 Cannot update these configs dynamically: [num.partitions]", ""},
-		{"4: log.retention.ms 5000", "4: e40 Cluster-level min.insync.replicas cannot be removed while ELR is enabled.", "604800000 604800000"},
+		{"4: log.retention.ms 5000", "4: e40 Cluster-level min.insync.replicas cannot be removed while ELR is enabled." + disableELR, "604800000 604800000"},
 		{"4: log.retention.ms 5000;min.insync.replicas 1", "4: e0 null", "5000 604800000"},
-		{"4:", "4: e40 Cluster-level min.insync.replicas cannot be removed while ELR is enabled.", "5000 604800000"},
+		{"4:", "4: e40 Cluster-level min.insync.replicas cannot be removed while ELR is enabled." + disableELR, "5000 604800000"},
 		{"4: min.insync.replicas 1", "4: e0 null", "604800000 604800000"},
 		{"4:2 num.io.threads 10", "4:2 e42 Unexpected broker id, expected 1, but received 2", ""},
 		{"8:1 root DEBUG", "8:1 e42 Unknown resource type 8", ""},
@@ -299,3 +299,6 @@ func TestAlterConfigs(t *testing.T) {
 	equal(t, "request that names a topic twice", f.alterAll(0, false, "2:t retention.ms 1", "2:t retention.ms 2"),
 		[]string{"2:t e42 Each resource must appear at most once.", "2:t e42 Each resource must appear at most once."})
 }
+
+const disableELR = " To disable ELR, downgrade the feature eligible.leader.replicas.version to 0, " +
+	"or create the cluster with blumfeld.kafka.defaults=3."

@@ -43,3 +43,11 @@ func (v Values) timestampLimit(key TopicKey[int64], overrides map[string]string)
 	}
 	return TopicMessageTimestampDifferenceMaxMs.Of(v, overrides)
 }
+
+// LimitsFutureByDefault reports whether only Kafka 4's default limits the future timestamps of a topic with these
+// overrides, so that blumfeld.kafka.defaults=3 would lift the limit.
+func (v Values) LimitsFutureByDefault(overrides map[string]string) bool {
+	key := TopicMessageTimestampAfterMaxMs
+	explicit := key.Override(overrides) != "" || LogMessageTimestampAfterMaxMs.IsSet(v)
+	return !explicit && v.forTopic(overrides).defaultOf(key.def) == key.def.Default
+}

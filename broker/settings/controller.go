@@ -52,6 +52,7 @@ func StartNodeController(ctx context.Context, s store.Store, v config.Values, cl
 		OnlyBroker:               onlyBroker,
 		UnstableFeatures:         config.UnstableFeatureVersionsEnable.Of(v),
 		StaticVoters:             len(config.ControllerQuorumVoters.Of(v)) > 0 && len(config.ControllerQuorumBootstrapServers.Of(v)) == 0,
+		WithoutELR:               v.HasKafka3Defaults(),
 		Chosen:                   chosen(v),
 		FirstUsers:               firstUsers,
 		ConfigsValidator:         validateHere,

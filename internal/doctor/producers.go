@@ -35,7 +35,8 @@ func (j *judge) refusals() {
 		case kerr.NotEnoughReplicas:
 			remedy = "Produce to the mirror's source cluster, or make the topic writable with blumfeld mirror promote. To see the mirrors, run: blumfeld mirror list"
 		case kerr.InvalidTimestamp:
-			remedy = "Use timestamps in milliseconds, and check the producer's clock. The topic's limits are message.timestamp.before.max.ms and message.timestamp.after.max.ms."
+			remedy = "Use timestamps in milliseconds, and check the producer's clock. The topic's limits are message.timestamp.before.max.ms and message.timestamp.after.max.ms. " +
+				"The latter defaults to one hour, unless the brokers have blumfeld.kafka.defaults=3."
 		case kerr.TopicAuthorizationFailed:
 			remedy = fmt.Sprintf("To allow this user to produce to the topic, run: blumfeld acl add %s write topic:%s", operand(strings.TrimPrefix(s.Client.User, "User:"), "USER"), topic)
 		case kerr.TransactionalIDAuthorizationFailed:

@@ -66,7 +66,8 @@ type RecordErrors struct {
 	// Total is the number of invalid records.
 	Total int
 
-	err *kerr.Error
+	err      *kerr.Error
+	inFuture int // the number of records whose timestamp is too late
 }
 
 const maxRecordErrors = 100
@@ -84,6 +85,9 @@ func (e *RecordErrors) Error() string {
 
 // Unwrap returns the Kafka error for the batch.
 func (e *RecordErrors) Unwrap() error { return e.err }
+
+// AllInFuture reports whether every invalid record has a timestamp too far in the future.
+func (e *RecordErrors) AllInFuture() bool { return e.inFuture == e.Total }
 
 // Invalid adds a record that is refused with INVALID_RECORD, and returns e. If e is nil, it returns a new error.
 func (e *RecordErrors) Invalid(index int32, reason string) *RecordErrors {
@@ -161,6 +165,9 @@ func (b Batch) ValidateRecords(rules RecordRules) (RecordSummary, error) {
 		case !rules.LogAppendTime && timestamp != NoTimestamp:
 			if timestamp < earliest || timestamp > latest {
 				refused = refused.add(i, kerr.InvalidTimestamp, "Timestamp %d of message with offset %d is out of range. The timestamp should be within [%d, %d]", timestamp, i, earliest, latest)
+				if timestamp > latest {
+					refused.inFuture++
+				}
 				continue
 			}
 		case logAppend:
