@@ -23,6 +23,7 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/lib/background"
+	"blumfeld/internal/lib/sizedpool"
 )
 
 // manyPartitions is the partition count from which opening or unloading logs leaves enough garbage to justify a forced
@@ -265,6 +266,7 @@ func (n *node) brokerDeps(brokers *peer.Brokers, p *partitions, c *coordinators.
 	deps.LeaderQuota = p.leaderQuota
 	deps.BalanceQuota = p.balanceQuota
 	deps.Pace = p.pace
+	deps.ConvertedSets = new(sizedpool.Pool)
 	deps.Sessions = api.NewFetchSessions(config.MaxIncrementalFetchSessionCacheSlots.Of(n.Values), n.Now)
 	deps.Faults = n.faultRules()
 	deps.WasReset = n.beforeReset != nil

@@ -26,16 +26,15 @@ import (
 // Kafka: older clients treat null as a broken response.
 //
 // AppendFetch panics if the callback `records` appends some bytes, but not as many as
-// `size` returned. It also panics for versions below 4, which have old message formats.
+// `size` returned.
 func (r *Request) AppendFetch(dst []byte, m *kmsg.FetchResponse, size func(topic, part int) int, records func(dst []byte, topic, part int) []byte) []byte {
 	v := r.Version
-	if v < 4 {
-		panic(fmt.Sprintf("protocol: unsupported Fetch response version %d", v))
-	}
 	start := len(dst)
 	dst = r.appendResponseHeader(dst, m)
 	e := encoder{dst, m.IsFlexible()}
-	e.int32(m.ThrottleMillis)
+	if v >= 1 {
+		e.int32(m.ThrottleMillis)
+	}
 	if v >= 7 {
 		e.int16(m.ErrorCode)
 		e.int32(m.SessionID)
@@ -84,6 +83,9 @@ func (e *encoder) fetchPartition(p *kmsg.FetchResponseTopicPartition, v int16) {
 	e.int32(p.Partition)
 	e.int16(p.ErrorCode)
 	e.int64(p.HighWatermark)
+	if v < 4 {
+		return
+	}
 	e.int64(p.LastStableOffset)
 	if v >= 5 {
 		e.int64(p.LogStartOffset)

@@ -20,7 +20,7 @@ func TestAppendFetch(t *testing.T) {
 	if underRace {
 		seeds = 20
 	}
-	for version := int16(4); version <= 18; version++ {
+	for version := int16(0); version <= 18; version++ {
 		for seed := range seeds {
 			f := newFiller(seed)
 			m := kmsg.NewPtrFetchResponse()
@@ -106,7 +106,7 @@ func TestAppendFetchFields(t *testing.T) {
 		"an error for all":  func(m *kmsg.FetchResponse, _ *kmsg.FetchResponseTopicPartition) { m.ErrorCode = 70; m.Topics = nil },
 		"preferred replica": func(_ *kmsg.FetchResponse, p *kmsg.FetchResponseTopicPartition) { p.PreferredReadReplica = 3 },
 	} {
-		for version := int16(4); version <= 18; version++ {
+		for version := int16(0); version <= 18; version++ {
 			m := kmsg.NewPtrFetchResponse()
 			topic := kmsg.NewFetchResponseTopic()
 			topic.Topic, topic.TopicID = "topic", [16]byte{1, 2, 3}

@@ -16,12 +16,11 @@ import (
 	"blumfeld/security/acl"
 )
 
-// Produce (key 0), versions 3 to 13. Implements KIP-951 (leader hints, version 10), KIP-890 (TRANSACTION_ABORTABLE,
+// Produce (key 0), versions 0 to 13. Implements KIP-951 (leader hints, version 10), KIP-890 (TRANSACTION_ABORTABLE,
 // version 11; a write implicitly adds its partition to the transaction, version 12) and KIP-516 (topic IDs, version
 // 13).
 //
-// Versions 0 to 2 are rejected, because Kafka 4 dropped their message formats. They are still advertised, because
-// librdkafka disables compression if version 0 is missing (KAFKA-18659).
+// Versions 0 to 2 carry message sets, which are first converted to batches (legacy_produce.go).
 //
 // # Design
 //
@@ -70,6 +69,7 @@ type partitionWrite struct {
 	topicID  replica.TopicID
 	topicErr error // from resolveProduceTopic
 	txn      txnCheck
+	records  []byte // in.Records, or the batch that they were converted to
 	in       *kmsg.ProduceRequestTopicPartition
 	out      *kmsg.ProduceResponseTopicPartition
 }
@@ -135,6 +135,7 @@ func (o *produceOp) writeTopic(ctx context.Context, i int) {
 			topicID:  t.TopicID,
 			topicErr: topicErr,
 			txn:      o.txnChecks.of(i, j),
+			records:  t.Partitions[j].Records,
 			in:       &t.Partitions[j],
 			out:      &result.Partitions[j],
 		}
@@ -158,6 +159,12 @@ func (o *produceOp) writePartition(ctx context.Context, w *partitionWrite) error
 			w.out.ErrorMessage = message(err)
 		}
 		return err
+	}
+
+	if o.r.Version < firstBatchProduce {
+		if hasRecords, err := o.upConvert(w); !hasRecords {
+			return err
+		}
 	}
 
 	var appended pendingAppend
@@ -198,7 +205,7 @@ func (o *produceOp) appendBatch(ctx context.Context, w *partitionWrite) (pending
 		return pendingAppend{}, err
 	}
 
-	b, err := batch.FromProduce(w.in.Records, o.r.Version)
+	b, err := batch.FromProduce(w.records, o.r.Version)
 	if err != nil {
 		if errors.Is(err, kerr.CorruptMessage) {
 			w.out.ErrorMessage = message(err)
@@ -350,6 +357,9 @@ func hostedPartition(
 // setProduceError writes an error into the response for one partition.
 func setProduceError(leaders *leaderHints, op *kmsg.ProduceResponseTopicPartition, topic string, err error) {
 	op.ErrorCode = code(err)
+	if leaders.r.Version < firstBatchProduce {
+		op.ErrorCode = legacyCode(err)
+	}
 	producerIDCollision := err == replica.ErrNamesake
 	if err == replica.ErrMirrored || producerIDCollision {
 		op.ErrorMessage = message(err)

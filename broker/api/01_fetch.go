@@ -11,9 +11,10 @@ import (
 	"blumfeld/security/acl"
 )
 
-// Fetch (key 1), versions 4 to 18. Implements KIP-227 (sessions, version 7), KIP-320 (leader epochs, version 9),
+// Fetch (key 1), versions 0 to 18. Implements KIP-227 (sessions, version 7), KIP-320 (leader epochs, version 9),
 // KIP-595 (diverging epochs, version 12), KIP-516 (topic IDs, version 13), KIP-903 (follower broker epochs, version 15)
-// and KIP-951 (leader hints, version 16).
+// and KIP-951 (leader hints, version 16). Versions 0 to 3 return message sets, which are converted from the batches
+// between steps 3 and 4 below (legacy_fetch.go).
 //
 // # Design
 //
@@ -59,7 +60,8 @@ type fetchOp struct {
 	byID          bool // topics are identified by ID rather than by name
 	deadline      time.Time
 
-	waited      bool // wait has been called
+	first       int  // index in wanted at which reading starts; see serveLegacy
+	waited      bool // await has been called
 	nonBlocking bool // the client requested no wait, but its records have to be downloaded first
 
 	// Results of the latest read.
@@ -84,6 +86,9 @@ func fetch(_ context.Context, d *Deps, r *Request) Reply {
 
 	o.authorize()
 	o.recordTopics()
+	if o.isLegacy() {
+		return o.serveLegacy()
+	}
 
 	ready := o.read()
 	noPartitions := len(o.wanted) == 0 && o.session == nil
@@ -99,6 +104,9 @@ func fetch(_ context.Context, d *Deps, r *Request) Reply {
 
 func newFetchOp(d *Deps, r *Request, in *kmsg.FetchRequest, out *kmsg.FetchResponse) *fetchOp {
 	maxBytes := r.quotaUsage.capFetchBytes(min(int(in.MaxBytes), d.FetchMaxBytes))
+	if r.Version < firstBatchFetch {
+		maxBytes = min(maxBytes, maxConvertedBytes)
+	}
 	o := &fetchOp{
 		d:             d,
 		r:             r,
@@ -164,6 +172,12 @@ func (o *fetchOp) authorizeConsumer() {
 
 // wait completes the request once the response is ready, the deadline passes or ctx is done.
 func (o *fetchOp) wait(ctx context.Context) Reply {
+	o.await(ctx)
+	return o.finish()
+}
+
+// await reads until the response is ready, the deadline passes or ctx is done. It keeps the results of the last read.
+func (o *fetchOp) await(ctx context.Context) {
 	o.waited = true
 	waiter := replica.NewWaiter(int64(o.minBytes))
 	registered := make([]*replica.Partition, len(o.reads))
@@ -179,7 +193,7 @@ func (o *fetchOp) wait(ctx context.Context) Reply {
 		o.session.addChanged(o, waiter)
 		ready := o.read()
 		if ready || lastRead {
-			return o.finish()
+			return
 		}
 		o.release()
 

@@ -12,9 +12,10 @@ import (
 	"blumfeld/security/acl"
 )
 
-// ListOffsets (key 2), versions 1 to 11. Implements KIP-79 (search by timestamp), KIP-98 (isolation level), KIP-320
+// ListOffsets (key 2), versions 0 to 11. Implements KIP-79 (search by timestamp), KIP-98 (isolation level), KIP-320
 // (leader epochs), KIP-207 (OFFSET_NOT_AVAILABLE), KIP-734 (max timestamp), KIP-405 (earliest local offset), KIP-1005
-// (latest tiered offset), KIP-1075 (timeout) and KIP-1023 (earliest offset pending upload).
+// (latest tiered offset), KIP-1075 (timeout) and KIP-1023 (earliest offset pending upload). Version 0 lists
+// segment boundaries instead (legacy_offsets.go).
 //
 // Only a timestamp search may have to wait for tiered storage. The request's timeout bounds that wait.
 //
@@ -65,6 +66,9 @@ const (
 
 func listOffsets(_ context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.ListOffsetsRequest)
+	if in.Version == 0 {
+		return listSegmentOffsets(d, r, in)
+	}
 	out := in.ResponseKind().(*kmsg.ListOffsetsResponse)
 
 	// A duplicate partition appears once in the response, with an error. Duplicate topic entries are merged.
@@ -163,20 +167,9 @@ func listOffset(
 	if minVersion, ok := minVersionForTimestamp(req.Timestamp); !ok || in.Version < minVersion {
 		return offsetNotFound, kerr.UnsupportedVersion
 	}
-	p, err := d.Partitions.Get(topic, req.Partition)
-	if err != nil {
-		return offsetNotFound, err
-	}
-
-	read := asLeader
-	if in.ReplicaID == debuggingReplica {
-		read = asReplica
-	} else if err := d.Partitions.CheckRead(p, false /* atEnd */); err != nil {
-		return offsetNotFound, err
-	}
 
 	found := offsetNotFound
-	err = read(p, req.CurrentLeaderEpoch, func(leaderEpoch int32) (err error) {
+	err := withListedReplica(d, in, topic, req, func(p *replica.Partition, leaderEpoch int32) (err error) {
 		found, err = lookupOffset(p, leaderEpoch, visibleEnd(p, in), req.Timestamp, onlyLocal)
 		return err
 	})
@@ -184,6 +177,25 @@ func listOffset(
 		return offsetNotFound, err
 	}
 	return found, nil
+}
+
+// withListedReplica calls lookup if the local replica of a partition may serve the request.
+func withListedReplica(
+	d *Deps, in *kmsg.ListOffsetsRequest, topic string, req kmsg.ListOffsetsRequestTopicPartition,
+	lookup func(p *replica.Partition, leaderEpoch int32) error,
+) error {
+	p, err := d.Partitions.Get(topic, req.Partition)
+	if err != nil {
+		return err
+	}
+
+	read := asLeader
+	if in.ReplicaID == debuggingReplica {
+		read = asReplica
+	} else if err := d.Partitions.CheckRead(p, false /* atEnd */); err != nil {
+		return err
+	}
+	return read(p, req.CurrentLeaderEpoch, func(leaderEpoch int32) error { return lookup(p, leaderEpoch) })
 }
 
 // visibleRange is the part of a log that the sender of the request may see.

@@ -12,13 +12,16 @@ import (
 	"blumfeld/security/acl"
 )
 
-// OffsetCommit (key 8), versions 2 to 10. Implements KIP-211 (no retention time, version 5), KIP-320 (leader epoch,
+// OffsetCommit (key 8), versions 0 to 10. Implements KIP-211 (no retention time, version 5), KIP-320 (leader epoch,
 // version 6), KIP-345 (instance ID, version 7) and KIP-848 (topic IDs, version 10). Offsets for unknown topics or
 // partitions fail individually; the rest are committed.
 //
 // Offsets expire once the group has been empty for offsets.retention.minutes. Versions 2 to 4 can specify their own
 // retention time, measured from the commit. In either case, an offset does not expire while a member subscribes to its
 // topic.
+//
+// Deviations: version 0 commits to the group coordinator, whereas Kafka needs ZooKeeper for it. The commit timestamp of
+// version 1 is ignored, so a client's wrong clock cannot expire its offsets.
 
 func offsetCommit(ctx context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.OffsetCommitRequest)

@@ -13,7 +13,7 @@ import (
 	"blumfeld/security/acl"
 )
 
-// OffsetFetch (key 9), versions 1 to 10. They implement requests for all partitions of a group (a null list, version
+// OffsetFetch (key 9), versions 0 to 10. They implement requests for all partitions of a group (a null list, version
 // 2), KIP-320 (leader epoch, version 5), KIP-447 (RequireStable, version 7), KIP-709 (batched groups, version 8),
 // KIP-848 (member ID and epoch, version 9; topic IDs, version 10).
 //
@@ -23,7 +23,8 @@ import (
 // it. The broker also confirms that it is still the group's coordinator, because a former coordinator could return a
 // stale offset and cause the client to process records twice.
 //
-// Deviation: the offsets of a group are sorted; Kafka's order is unspecified.
+// Deviations: the offsets of a group are sorted; Kafka's order is unspecified. Version 0 reads from the group
+// coordinator, whereas Kafka needs ZooKeeper for it.
 
 func offsetFetch(_ context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.OffsetFetchRequest)
@@ -76,8 +77,8 @@ func (b *responseBudget) takeOffsets(g *kmsg.OffsetFetchResponseGroup) error {
 	return b.take(size)
 }
 
-// fillSingleGroup fills in the single-group response of versions 1 to 7. Version 1 has no top-level error code, so a
-// group error is repeated on each partition.
+// fillSingleGroup fills in the single-group response of versions 0 to 7. Before version 2 there is no top-level error
+// code, so a group error is repeated on each partition.
 func fillSingleGroup(
 	out *kmsg.OffsetFetchResponse, requested kmsg.OffsetFetchRequestGroup, g kmsg.OffsetFetchResponseGroup,
 ) {

@@ -46,7 +46,7 @@ func apiVersions(_ context.Context, d *Deps, r *Request) Reply {
 		table = ControllerTable()
 	}
 
-	out.ApiKeys = d.withoutIdleTelemetry(advertised(table))
+	out.ApiKeys = d.withoutIdleTelemetry(advertised(d.Enabled(table)))
 	image := d.Controller.Image()
 	out.SupportedFeatures = supportedFeatures(d.Controller.SupportedFeatures(), r.Version)
 	out.FinalizedFeaturesEpoch = image.FeaturesEpoch()

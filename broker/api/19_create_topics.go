@@ -15,7 +15,7 @@ import (
 	"blumfeld/security/acl"
 )
 
-// CreateTopics (key 19), versions 2 to 7. Implements KIP-4 (with ValidateOnly), KIP-464 (-1 selects the default number
+// CreateTopics (key 19), versions 0 to 7. Implements KIP-4 (with ValidateOnly), KIP-464 (-1 selects the default number
 // of partitions or replicas), KIP-525 (the response contains the configuration, version 5), KIP-599
 // (THROTTLING_QUOTA_EXCEEDED, version 6), KIP-516 (topic ID, version 7).
 //

@@ -106,10 +106,12 @@ func TestCreateTopicsVersions(t *testing.T) {
 	f.versions(kmsg.NewPtrCreateTopicsRequest(), func(v int16) {
 		name := fmt.Sprint("topic-", v)
 		r := createTopicsRequest(v, wanted(name, 2, 1, "retention.ms", "1000"))
-		r.ValidateOnly = true
-		ask[*kmsg.CreateTopicsResponse](f, r)
-		if _, ok := f.Partitions.Image().Topic(name); ok {
-			t.Fatalf("version %d: ValidateOnly created a topic", v)
+		if v >= 1 {
+			r.ValidateOnly = true
+			ask[*kmsg.CreateTopicsResponse](f, r)
+			if _, ok := f.Partitions.Image().Topic(name); ok {
+				t.Fatalf("version %d: ValidateOnly created a topic", v)
+			}
 		}
 		r.ValidateOnly = false
 		got := ask[*kmsg.CreateTopicsResponse](f, r).Topics[0]

@@ -13,7 +13,7 @@ import (
 	"blumfeld/security/acl"
 )
 
-// DeleteTopics (key 20), versions 1 to 6. Implements KIP-4, KIP-322 (TOPIC_DELETION_DISABLED, version 3), KIP-599
+// DeleteTopics (key 20), versions 0 to 6. Implements KIP-4, KIP-322 (TOPIC_DELETION_DISABLED, version 3), KIP-599
 // (THROTTLING_QUOTA_EXCEEDED, version 5), KIP-516 (topic IDs, version 6). After the response, no client can use the
 // topic. The broker deletes the files later (file.delete.delay.ms).
 

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OffsetForLeaderEpoch (key 23), versions 2 to 4. Implements KIP-101, KIP-279 and KIP-320. The response contains the
+// OffsetForLeaderEpoch (key 23), versions 0 to 4. Implements KIP-101, KIP-279 and KIP-320. The response contains the
 // largest epoch in the leader's log that does not exceed the requested one, and its end offset. Both are -1 if the
 // requested epoch is newer than every epoch in the log.
 //

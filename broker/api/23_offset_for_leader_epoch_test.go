@@ -43,6 +43,11 @@ func TestOffsetForLeaderEpoch(t *testing.T) {
 	}
 	f.append("a", 0, 3)
 	f.versions(kmsg.NewPtrOffsetForLeaderEpochRequest(), func(v int16) {
+		if v < 2 { // the request has no current epoch
+			got := ask[*kmsg.OffsetForLeaderEpochResponse](f, offsetForLeaderEpochRequest(v, endOf{"a", 0, 3, 9}))
+			equal(t, fmt.Sprint("end offset in version ", v), got.Topics[0].Partitions[0].EndOffset, 2)
+			return
+		}
 		for _, c := range []struct {
 			ask  endOf
 			want string

@@ -14,7 +14,7 @@ import (
 	"blumfeld/internal/kafka/wire"
 )
 
-// WriteTxnMarkers (key 27), versions 1 and 2. Implements KIP-98, KIP-664 (aborting a hanging transaction) and KIP-1228
+// WriteTxnMarkers (key 27), versions 0 to 2. Implements KIP-98, KIP-664 (aborting a hanging transaction) and KIP-1228
 // (TransactionVersion, version 2).
 //
 // Deviation: partitions are in request order; Kafka's order is unspecified.

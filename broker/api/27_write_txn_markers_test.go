@@ -46,7 +46,7 @@ func TestWriteTxnMarkers(t *testing.T) {
 		late := *p
 		late.epoch--
 		equal(t, "marker with a fenced epoch", late.writeMarkers(v, false, 5, name, 0), []int16{kerr.InvalidProducerEpoch.Code})
-		if v == 1 {
+		if v == 0 {
 			equal(t, "__consumer_offsets before it exists", p.writeMarkers(v, true, 5, metadata.ConsumerOffsetsTopic, 3), []int16{notThere})
 			ask[*kmsg.FindCoordinatorResponse](f, findCoordinatorRequest(4, groupCoordinator, "g"))
 		}

@@ -11,7 +11,7 @@ import (
 	"blumfeld/security/acl"
 )
 
-// DescribeAcls (key 29), versions 1 to 3. Without an authorizer it fails with SECURITY_DISABLED. MirrorMaker 2 relies
+// DescribeAcls (key 29), versions 0 to 3. Without an authorizer it fails with SECURITY_DISABLED. MirrorMaker 2 relies
 // on that exact error to continue without ACLs; any other is fatal to it.
 
 func describeACLs(ctx context.Context, d *Deps, r *Request) Reply {

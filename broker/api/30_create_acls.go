@@ -10,7 +10,7 @@ import (
 	"blumfeld/security/acl"
 )
 
-// CreateAcls (key 30), versions 1 to 3. The ACLs take effect on this broker before it responds, and on the others
+// CreateAcls (key 30), versions 0 to 3. The ACLs take effect on this broker before it responds, and on the others
 // shortly after.
 //
 // Deviation: ANY and MATCH, which are valid only in filters, yield INVALID_REQUEST. Kafka returns UNKNOWN_SERVER_ERROR.

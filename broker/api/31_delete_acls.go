@@ -9,7 +9,7 @@ import (
 	"blumfeld/security/acl"
 )
 
-// DeleteAcls (key 31), versions 1 to 3. As in Kafka, the response lists an ACL under each filter that selects it.
+// DeleteAcls (key 31), versions 0 to 3. As in Kafka, the response lists an ACL under each filter that selects it.
 
 func deleteACLs(ctx context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.DeleteACLsRequest)

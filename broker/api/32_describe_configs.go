@@ -15,11 +15,11 @@ import (
 	"blumfeld/security/acl"
 )
 
-// DescribeConfigs (key 32), versions 1 to 4. Implements KIP-133, KIP-226 (source and synonyms, version 1), KIP-569
+// DescribeConfigs (key 32), versions 0 to 4. Implements KIP-133, KIP-226 (source and synonyms, version 1), KIP-569
 // (type and documentation, version 3), KIP-412 (broker loggers), KIP-714 (client metrics), KIP-1000 (groups).
 //
 // Deviations: the documentation strings differ from Kafka's. There is only one logger, root. Entries are sorted by
-// name; Kafka's order is unspecified.
+// name; Kafka's order is unspecified. Version 0 marks default values, as Kafka 2 does and Kafka 3.9 does not.
 
 func describeConfigs(_ context.Context, d *Deps, r *Request) Reply {
 	in := r.Body.(*kmsg.DescribeConfigsRequest)
@@ -132,6 +132,7 @@ func describedConfig(e config.Entry, synonyms, documentation bool) kmsg.Describe
 	c.Value = e.Value
 	c.ReadOnly = e.ReadOnly
 	c.IsSensitive = e.Sensitive
+	c.IsDefault = e.Source == config.SourceDefault // version 0 only
 	c.Source = kmsg.ConfigSource(e.Source)
 	c.ConfigType = kmsg.ConfigType(e.Type)
 	if synonyms {

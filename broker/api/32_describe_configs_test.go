@@ -105,8 +105,16 @@ func TestDescribeConfigsOfUnknownType(t *testing.T) {
 
 func TestDescribeConfigsInEveryVersion(t *testing.T) {
 	f := newFixture(t)
-	f.topic("t", 1)
+	f.topic("t", 1, "retention.ms", "5")
 	f.versions(kmsg.NewPtrDescribeConfigsRequest(), func(version int16) {
+		if version == 0 {
+			req := &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{
+				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "t", ConfigNames: []string{"retention.ms", "segment.bytes"},
+			}}}
+			got := ask[*kmsg.DescribeConfigsResponse](f, req).Resources[0].Configs
+			equal(t, "IsDefault", []bool{got[0].IsDefault, got[1].IsDefault}, []bool{false, true})
+			return
+		}
 		kind := "type=3"
 		if version < 3 {
 			kind = "type=0"

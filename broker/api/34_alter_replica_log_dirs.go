@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// AlterReplicaLogDirs (key 34), versions 1 and 2. Implements KIP-113, moving replicas between log directories. If a
+// AlterReplicaLogDirs (key 34), versions 0 to 2. Implements KIP-113, moving replicas between log directories. If a
 // partition is listed under several directories, the response reports the last result. The response is sent once the
 // moves have started; DescribeLogDirs shows their progress.
 

@@ -14,7 +14,7 @@ import (
 	"blumfeld/broker/replica"
 )
 
-// DescribeLogDirs (key 35), versions 1 to 5. Implements KIP-113, KIP-827 (total and usable bytes, version 4), KIP-1066
+// DescribeLogDirs (key 35), versions 0 to 5. Implements KIP-113, KIP-827 (total and usable bytes, version 4), KIP-1066
 // (cordoned directories, version 5).
 //
 // A null topic list selects all topics. Unknown topics and partitions without a local replica are omitted without an

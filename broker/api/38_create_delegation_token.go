@@ -11,7 +11,7 @@ import (
 	"blumfeld/security/token"
 )
 
-// CreateDelegationToken (key 38), versions 1 to 3. Implements KIP-48, KIP-373 (owners, version 3).
+// CreateDelegationToken (key 38), versions 0 to 3. Implements KIP-48, KIP-373 (owners, version 3).
 //
 // Deviations: a null owner type is treated as empty, whereas Kafka returns UNKNOWN_SERVER_ERROR (a
 // NullPointerException). The size and number of tokens are limited; in Kafka they are not.

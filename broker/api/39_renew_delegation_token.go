@@ -9,7 +9,7 @@ import (
 	"blumfeld/security/token"
 )
 
-// RenewDelegationToken (key 39), versions 1 and 2. Implements KIP-48. Only the owner and the renewers may renew a
+// RenewDelegationToken (key 39), versions 0 to 2. Implements KIP-48. Only the owner and the renewers may renew a
 // token, regardless of ACLs.
 
 func renewDelegationToken(ctx context.Context, d *Deps, r *Request) Reply {

@@ -8,7 +8,7 @@ import (
 	"blumfeld/security/token"
 )
 
-// ExpireDelegationToken (key 40), versions 1 and 2. Implements KIP-48. A negative period deletes the token. As in
+// ExpireDelegationToken (key 40), versions 0 to 2. Implements KIP-48. A negative period deletes the token. As in
 // Kafka, sessions already authenticated with the token keep their original lifetime.
 
 func expireDelegationToken(ctx context.Context, d *Deps, r *Request) Reply {

@@ -13,7 +13,7 @@ import (
 	"blumfeld/security/token"
 )
 
-// DescribeDelegationToken (key 41), versions 1 to 3. Implements KIP-48 and KIP-373. A null owner list selects all
+// DescribeDelegationToken (key 41), versions 0 to 3. Implements KIP-48 and KIP-373. A null owner list selects all
 // tokens, and an empty list none. As in Kafka, the response includes the HMACs, so anyone who may describe a token can
 // authenticate with it.
 

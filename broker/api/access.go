@@ -235,5 +235,8 @@ func serve(key, lowest, highest int16, allowed rule, handle func(context.Context
 		}
 		return handle(ctx, d, r)
 	}
-	return API{Key: key, Min: lowest, Max: highest, Served: lowest, Handle: checked, unchecked: handle}
+	return API{
+		Key: key, Min: lowest, Max: highest, Served: lowest, Kafka4Min: lowest,
+		Handle: checked, unchecked: handle,
+	}
 }

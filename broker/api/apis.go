@@ -35,6 +35,10 @@ type Request struct {
 	// Reserve blocks until it has reserved size more bytes of memory for the response. The connection frees them after
 	// writing the response, and closes if Reserve fails. If Reserve is nil, there is no limit. See responseBudget.
 	Reserve func(size int) error
+	// Resize replaces the response's reservation with one of size bytes. Unlike Reserve, it lets other connections
+	// build large responses concurrently, so a request must not call Reserve afterwards. Only Reply.Wait may use it. If
+	// Resize is nil, there is no limit.
+	Resize func(size int) error
 
 	quotaUsage *quotaUsage    // nil if no client quotas apply
 	faults     *requestFaults // nil if no fault rule can match
@@ -70,31 +74,28 @@ type Reply struct {
 // API is a type of request that this broker serves.
 type API struct {
 	Key int16
-	// Min and Max are the version range advertised by ApiVersions. They match Apache Kafka 4.4.0.
+	// Min and Max are the version range advertised by ApiVersions. Min matches Apache Kafka 3.9, and Max 4.4.0.
 	Min, Max int16
 	// Served is the lowest version actually served. Versions from Min to Served-1 are advertised but rejected as
-	// unsupported; see 00_produce.go.
+	// unsupported; see Deps.Enabled.
 	Served int16
-	Handle func(ctx context.Context, d *Deps, r *Request) Reply
+	// Kafka4Min is the lowest version that Kafka 4 serves. Lower versions are legacy versions; see legacy.go.
+	Kafka4Min int16
+	Handle    func(ctx context.Context, d *Deps, r *Request) Reply
 
 	unchecked func(context.Context, *Deps, *Request) Reply // Handle without the authorization rule
 }
 
-func (a API) advertisedFrom(version int16) API {
-	a.Min = version
-	return a
-}
-
 // Table returns the APIs served to clients, sorted by key. It is the single source of truth for ApiVersions and the
-// request decoder. Each entry lists the key, version range, authorization rule and handler.
+// request decoder. Each entry lists the key, Kafka 4's version range, the authorization rule and the handler.
 func Table() []API {
 	return []API{
-		serve(0, 3, 13, perItem, produce).advertisedFrom(0),
-		serve(1, 4, 18, perItem, fetch),
-		serve(2, 1, 11, perItem, listOffsets),
+		serve(0, 3, 13, perItem, produce).withLegacy(),
+		serve(1, 4, 18, perItem, fetch).withLegacy(),
+		serve(2, 1, 11, perItem, listOffsets).withLegacy(),
 		serve(3, 0, 13, perItem, clusterMetadata),
-		serve(8, 2, 10, onGroup(acl.Read), offsetCommit),
-		serve(9, 1, 10, perItem, offsetFetch),
+		serve(8, 2, 10, onGroup(acl.Read), offsetCommit).withLegacy(),
+		serve(9, 1, 10, perItem, offsetFetch).withLegacy(),
 		serve(10, 0, 6, perItem, findCoordinator),
 		serve(11, 0, 9, onGroup(acl.Read), joinGroup),
 		serve(12, 0, 4, onGroup(acl.Read), heartbeat),
@@ -104,29 +105,29 @@ func Table() []API {
 		serve(16, 0, 5, perItem, listGroups),
 		serve(17, 0, 1, anyone, saslHandshake),
 		serve(18, 0, 5, anyone, apiVersions),
-		serve(19, 2, 7, perItem, createTopics),
-		serve(20, 1, 6, perItem, deleteTopics),
+		serve(19, 2, 7, perItem, createTopics).withLegacy(),
+		serve(20, 1, 6, perItem, deleteTopics).withLegacy(),
 		serve(21, 0, 2, perItem, deleteRecords),
 		serve(22, 0, 5, inTransaction, initProducerID),
-		serve(23, 2, 4, perItem, offsetForLeaderEpoch),
+		serve(23, 2, 4, perItem, offsetForLeaderEpoch).withLegacy(),
 		serve(24, 0, 5, inTransaction, addPartitionsToTxn),
 		serve(25, 0, 4, inTransaction, addOffsetsToTxn),
 		serve(26, 0, 5, inTransaction, endTxn),
-		serve(27, 1, 2, onCluster(acl.ClusterAction, acl.Alter), writeTxnMarkers),
+		serve(27, 1, 2, onCluster(acl.ClusterAction, acl.Alter), writeTxnMarkers).withLegacy(),
 		serve(28, 0, 6, inTransaction, txnOffsetCommit),
-		serve(29, 1, 3, onCluster(acl.Describe), describeACLs),
-		serve(30, 1, 3, onCluster(acl.Alter), createACLs),
-		serve(31, 1, 3, onCluster(acl.Alter), deleteACLs),
-		serve(32, 1, 4, perItem, describeConfigs),
+		serve(29, 1, 3, onCluster(acl.Describe), describeACLs).withLegacy(),
+		serve(30, 1, 3, onCluster(acl.Alter), createACLs).withLegacy(),
+		serve(31, 1, 3, onCluster(acl.Alter), deleteACLs).withLegacy(),
+		serve(32, 1, 4, perItem, describeConfigs).withLegacy(),
 		serve(33, 0, 2, perItem, alterConfigs),
-		serve(34, 1, 2, onCluster(acl.Alter), alterReplicaLogDirs),
-		serve(35, 1, 5, logDirsRule, describeLogDirs),
+		serve(34, 1, 2, onCluster(acl.Alter), alterReplicaLogDirs).withLegacy(),
+		serve(35, 1, 5, logDirsRule, describeLogDirs).withLegacy(),
 		serve(36, 0, 2, anyone, saslAuthenticate),
 		serve(37, 0, 3, perItem, createPartitions),
-		serve(38, 1, 3, perItem, createDelegationToken),
-		serve(39, 1, 2, perItem, renewDelegationToken),
-		serve(40, 1, 2, perItem, expireDelegationToken),
-		serve(41, 1, 3, perItem, describeDelegationToken),
+		serve(38, 1, 3, perItem, createDelegationToken).withLegacy(),
+		serve(39, 1, 2, perItem, renewDelegationToken).withLegacy(),
+		serve(40, 1, 2, perItem, expireDelegationToken).withLegacy(),
+		serve(41, 1, 3, perItem, describeDelegationToken).withLegacy(),
 		serve(42, 0, 3, perItem, deleteGroups),
 		serve(43, 0, 2, onCluster(acl.Alter), electLeaders),
 		serve(44, 0, 1, perItem, incrementalAlterConfigs),

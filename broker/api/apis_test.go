@@ -29,7 +29,8 @@ var kafkaVersions = map[int16][2]int16{
 }
 
 func TestTableVersionsAreKafkas(t *testing.T) {
-	for _, a := range Table() {
+	f := newFixture(t, "blumfeld.legacy.clients.enable", "false")
+	for _, a := range f.Enabled(Table()) {
 		want, ok := kafkaVersions[a.Key]
 		switch {
 		case !ok:

@@ -22,6 +22,7 @@ import (
 	"blumfeld/internal/doctor/evidence"
 	"blumfeld/internal/fault/injector"
 	"blumfeld/internal/kafka/rpc"
+	"blumfeld/internal/lib/sizedpool"
 	"blumfeld/internal/tier/uploader"
 	"blumfeld/security/acl"
 	"blumfeld/security/quota"
@@ -79,6 +80,8 @@ type Deps struct {
 	Partitions *replica.Set
 	// Sessions caches the fetch sessions.
 	Sessions *FetchSessions
+	// ConvertedSets recycles the memory of Fetch responses in the old message formats. It may be nil.
+	ConvertedSets *sizedpool.Pool
 	// Tier manages the partitions' data in tiered storage. It is nil on a controller-only node.
 	Tier *uploader.Uploader
 	// Schemas validates produced records. It is nil on a controller-only node.

@@ -47,7 +47,7 @@ func (o *produceOp) recordAppend(w *partitionWrite, p *pendingAppend) {
 	}
 	writeTimes := p.Partition.Trail()
 	writeTimes.Add(o.r.Received, doctor.WriteTimeEvery, p.Appended.BaseOffset, p.Appended.LastOffset+1)
-	o.r.Evidence.Wrote(o.in, p.Partition.Topic(), w.in.Records, o.r.Received)
+	o.r.Evidence.Wrote(o.in, p.Partition.Topic(), w.records, o.r.Received)
 }
 
 // recordRejection records a rejected batch for the doctor. The error must already be set in w.out.
@@ -55,7 +55,7 @@ func (o *produceOp) recordRejection(w *partitionWrite, err error) {
 	if err == replica.ErrMirrored {
 		o.r.Evidence.WritesToMirror(w.topic, o.r.Received)
 	} else if !isInjected(err) {
-		o.r.Evidence.Refused(o.in, w.topic, w.in.Records, w.out, o.r.Received)
+		o.r.Evidence.Refused(o.in, w.topic, w.records, w.out, o.r.Received)
 	}
 }
 

@@ -57,7 +57,7 @@ func (o *produceOp) appendBatchWithFaults(ctx context.Context, w *partitionWrite
 // OUT_OF_ORDER_SEQUENCE_NUMBER, as they would for a known producer.
 func (q *requestFaults) beforeWrite(d *Deps, w *partitionWrite) error {
 	// Leave real errors for appendBatch to report.
-	b, _, err := batch.Next(w.in.Records)
+	b, _, err := batch.Next(w.records)
 	if err != nil {
 		return nil
 	}

@@ -42,8 +42,8 @@ func (o *fetchOp) readOnce() (ready bool) {
 	o.bytes, o.failed, o.pending = 0, 0, 0
 
 	backlog := 0
-	for i := range o.wanted {
-		w, f := &o.wanted[i], &o.reads[i]
+	for n := range o.wanted {
+		w, f := o.inReadOrder(n)
 		o.readPartition(w, f, &backlog)
 
 		o.bytes += f.result.Slice.Len()
@@ -56,6 +56,22 @@ func (o *fetchOp) readOnce() (ready bool) {
 		}
 	}
 	return ready || o.bytes >= o.minBytes
+}
+
+// inReadOrder returns the n-th partition to read, and its result.
+func (o *fetchOp) inReadOrder(n int) (*fetchPartition, *partitionRead) {
+	i := o.first + n
+	if i >= len(o.wanted) {
+		i -= len(o.wanted)
+	}
+	return &o.wanted[i], &o.reads[i]
+}
+
+// mayExceedLimit reports whether the next partition returns its first batch even if that is too large (KIP-74). Clients
+// before version 3 do not rotate their partitions, so for them this holds for each partition until the response is
+// full.
+func (o *fetchOp) mayExceedLimit() bool {
+	return o.bytes == 0 || (o.r.Version < firstMaxBytesFetch && o.bytes < o.maxBytes)
 }
 
 // readPartition reads partition w into f. backlog accumulates the response's bytes of catch-up data for paced
@@ -71,7 +87,7 @@ func (o *fetchOp) readPartition(w *fetchPartition, f *partitionRead, backlog *in
 	remaining := o.maxBytes - o.bytes
 	limit := min(params.MaxBytes, remaining)
 	params.MaxBytes = max(limit, 0)
-	params.AtLeastOne = o.bytes == 0
+	params.AtLeastOne = o.mayExceedLimit()
 	params.OnlyLocal = o.pending >= replica.MaxPending
 	if o.fromFollower() {
 		o.limitBacklog(w, f.partition, &params, *backlog)
@@ -220,6 +236,16 @@ func (o *fetchOp) cannotGrow() bool {
 		bytes += max(o.reads[i].result.Slice.Len(), readable)
 	}
 	return bytes >= o.minBytes
+}
+
+// fail replaces a partition's result with an error.
+func (o *fetchOp) fail(f *partitionRead, err error) {
+	if f.err == nil {
+		o.failed++
+	}
+	f.result.Slice.Release()
+	f.result = replica.FetchResult{}
+	f.err = err
 }
 
 // release releases the log slices of the latest read.

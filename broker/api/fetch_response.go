@@ -12,11 +12,20 @@ import (
 // finish turns the latest read into the reply.
 func (o *fetchOp) finish() Reply {
 	if throttled := o.r.quotaUsage.throttleFetch(o.r.Received); throttled {
-		o.release()
-		o.out.SessionID = o.d.Sessions.throttledResponseID(o.session)
-		return respond(o.out)
+		return o.replyThrottled()
 	}
+	return o.replyWithResults()
+}
 
+// replyThrottled discards the latest read and responds without partitions.
+func (o *fetchOp) replyThrottled() Reply {
+	o.release()
+	o.out.SessionID = o.d.Sessions.throttledResponseID(o.session)
+	return respond(o.out)
+}
+
+// replyWithResults charges the latest read to the client's quota and responds with it.
+func (o *fetchOp) replyWithResults() Reply {
 	o.rejectStaleReads()
 	if o.nonBlocking && o.bytes == 0 {
 		o.rejectPending()
@@ -104,6 +113,9 @@ func (o *fetchOp) partitionResponse(
 	w *fetchPartition, f *partitionRead, leaders *leaderHints,
 ) kmsg.FetchResponseTopicPartition {
 	p := emptyFetchResult(w.partition, code(f.err))
+	if o.isLegacy() {
+		p.ErrorCode = legacyCode(f.err)
+	}
 	if o.r.Version <= 5 && p.ErrorCode == kerr.KafkaStorageError.Code {
 		p.ErrorCode = kerr.NotLeaderForPartition.Code // as in Kafka: these versions predate KAFKA_STORAGE_ERROR
 	}

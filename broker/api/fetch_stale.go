@@ -1,7 +1,5 @@
 package api
 
-import "blumfeld/broker/replica"
-
 // replicasMaybeStale reports whether this broker has lost contact with the cluster, so that its replicas may be stale.
 func (d *Deps) replicasMaybeStale() bool { return d.Partitions.Unsure() }
 
@@ -32,12 +30,7 @@ func (o *fetchOp) rejectStaleReads() {
 
 		// Replace any earlier error too. OFFSET_OUT_OF_RANGE would make a consumer that has already read from the new
 		// leader reset its position.
-		if f.err == nil {
-			o.failed++
-		}
 		o.bytes -= f.result.Slice.Len()
-		f.result.Slice.Release()
-		f.result = replica.FetchResult{}
-		f.err = err
+		o.fail(f, err)
 	}
 }

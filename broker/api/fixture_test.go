@@ -372,10 +372,15 @@ func (f *fixture) appendBatch(topic string, partition int32, b *batch.Builder) {
 	}
 }
 
-// versions calls `test` with every served version of the request.
+// versions calls `test` with every served version of the request, except the legacy versions of Produce, Fetch and
+// ListOffsets, which differ too much and have their own tests.
 func (f *fixture) versions(req kmsg.Request, test func(version int16)) {
 	a := f.table.Lookup(req.Key())
-	for v := a.Served; v <= a.Max; v++ {
+	first := a.Served
+	if req.Key() <= kmsg.ListOffsets.Int16() {
+		first = a.Kafka4Min
+	}
+	for v := first; v <= a.Max; v++ {
 		test(v)
 	}
 }

@@ -17,6 +17,9 @@ import (
 // Slice is a reference-counted sequence of whole record batches in a log. The caller of Fetch must release it.
 type Slice = logstore.Slice
 
+// SliceOf returns a Slice of bytes in memory, whose offsets are all below end.
+func SliceOf(p []byte, end int64) Slice { return logstore.SliceOf(p, end) }
+
 // FetchParams describes a fetch from one partition.
 type FetchParams struct {
 	Offset             int64 // first requested offset; the batch that contains it is returned whole

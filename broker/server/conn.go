@@ -330,6 +330,7 @@ func (c *conn) complete(waitCtx context.Context, p pendingResponse) (err error) 
 	defer c.recoverPanic(&err)
 	if p.reply.Wait != nil {
 		p.request.Reserve = c.writer.waitReserve
+		p.request.Resize = c.writer.waitResize
 		p.reply = c.execute(p.request, func() api.Reply { return p.reply.Wait(waitCtx) })
 	}
 	return c.writer.respond(p)

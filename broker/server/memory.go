@@ -42,7 +42,8 @@ const (
 //  2. Handling: a request that decodes to more than maxUnreservedBytes reserves from handling, until its response is
 //     encoded (conn.reserveHandling).
 //  3. Responding: a handler reserves from responses as a large response grows, until the response is written
-//     (responseMemory.grow).
+//     (responseMemory.grow). A fetch that converts records to an old format reserves in one step instead
+//     (responseMemory.resize).
 //
 // Lock order: large or small, then handling, then building, then responses.
 //

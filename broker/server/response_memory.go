@@ -14,6 +14,7 @@ type responseMemory struct {
 	size    int64       // reserved bytes
 	unlock  func()      // releases requestMemory.building; nil unless this connection holds it
 	timeout *time.Timer // closes the connection if the client does not read the response in time
+	garbage bool        // the response was built with grow, and so leaves much garbage on the heap
 }
 
 // grow reserves size more bytes for the response being built. A response that exceeds the whole responses budget waits
@@ -39,14 +40,39 @@ func (r *responseMemory) grow(waitCtx context.Context, size int) error {
 	return nil
 }
 
+// resize replaces the reservation with one of size bytes, capped at the responses budget. To enlarge it, resize first
+// releases it and then waits for the whole amount, so it needs no exclusive access to building.
+func (r *responseMemory) resize(waitCtx context.Context, size int) error {
+	responses := &r.memory.responses
+	if responses.unlimited() {
+		return nil
+	}
+	n := min(int64(size), responses.size)
+	if n <= r.size {
+		responses.free.Release(r.size - n)
+		r.size = n
+		return nil
+	}
+
+	responses.free.Release(r.size)
+	r.size = 0
+	if err := responses.acquire(waitCtx, n); err != nil {
+		return err
+	}
+	r.size = n
+	return nil
+}
+
 // finishBuilding lets the next large response be built, and gives the client holdTimeout to read this one.
 func (r *responseMemory) finishBuilding() {
-	if r.unlock == nil {
-		return
+	if r.unlock != nil {
+		r.unlock()
+		r.unlock = nil
+		r.garbage = true
 	}
-	r.unlock()
-	r.unlock = nil
-	r.timeout = time.AfterFunc(holdTimeout, r.socket.close)
+	if r.size > 0 && r.timeout == nil {
+		r.timeout = time.AfterFunc(holdTimeout, r.socket.close)
+	}
 }
 
 // release frees the reservation after the response has been written or dropped.
@@ -60,5 +86,8 @@ func (r *responseMemory) release() {
 
 	r.memory.responses.free.Release(r.size)
 	r.size = 0
-	r.memory.reclaimer.request()
+	if r.garbage {
+		r.garbage = false
+		r.memory.reclaimer.request()
+	}
 }

@@ -84,7 +84,7 @@ func New(o Options) *Server {
 		startTime:  o.Now(),
 		logger:     slog.New(repeats),
 		logLimiter: repeats,
-		index:      api.NewIndex(o.APIs),
+		index:      api.NewIndex(o.Deps.Enabled(o.APIs)),
 		memory:     newRequestMemory(o.QueuedMaxBytes),
 		stopped:    make(chan struct{}),
 	}
@@ -100,7 +100,7 @@ func New(o Options) *Server {
 
 	o.Deps.Logger = s.logger
 	if o.Controllers != "" {
-		s.controllerIndex = api.NewIndex(api.ControllerTable())
+		s.controllerIndex = api.NewIndex(o.Deps.Enabled(api.ControllerTable()))
 	}
 	if o.Web != nil {
 		s.http = newHTTPServer(o.Web(s), o.Container, o.ClientDescriptors, s.logger)

@@ -129,8 +129,8 @@ func SizeOf(p []byte) (int, error) {
 // FromProduce returns the batch that a producer sends to one partition. `records` is the
 // field with this name in the Produce request, and `version` is the request's version.
 // FromProduce checks the rules of Kafka's ProduceRequest: there is exactly one complete
-// batch of magic 2, and zstd needs version 7 or later (KIP-110). Like Kafka, it silently
-// drops an incomplete second batch.
+// batch of magic 2, and versions 3 to 6 do not allow zstd (KIP-110). Like Kafka, it silently
+// drops an incomplete second batch. For the formats of older versions, see UpConvert.
 //
 // The error is kerr.InvalidRecord, kerr.UnsupportedCompressionType or
 // kerr.CorruptMessage.
@@ -141,7 +141,7 @@ func FromProduce(records []byte, version int16) (Batch, error) {
 		return nil, fmt.Errorf("no complete record batch in %d bytes of partition data: %w", len(records), kerr.InvalidRecord)
 	case err != nil:
 		return nil, err
-	case version < 7 && b.Codec() == Zstd:
+	case 3 <= version && version < 7 && b.Codec() == Zstd:
 		return nil, fmt.Errorf("zstd is not allowed in Produce version %d: %w", version, kerr.UnsupportedCompressionType)
 	}
 	switch _, _, err := Next(rest); {

@@ -53,14 +53,19 @@ func (w *Builder) AddAt(r Record) *Builder {
 }
 
 func (w *Builder) add(delta int32, r Record) *Builder {
-	if w.count == 0 {
-		w.baseTime = r.Timestamp
-	}
-	w.maxTime = max(w.maxTime, r.Timestamp)
-	w.lastDelta = max(w.lastDelta, delta)
-	w.count++
+	w.track(delta, r.Timestamp)
 	w.records = AppendRecord(w.records, delta, r.Timestamp-w.baseTime, r)
 	return w
+}
+
+// track updates the header fields for one more record.
+func (w *Builder) track(delta int32, timestamp int64) {
+	if w.count == 0 {
+		w.baseTime = timestamp
+	}
+	w.maxTime = max(w.maxTime, timestamp)
+	w.lastDelta = max(w.lastDelta, delta)
+	w.count++
 }
 
 // Reset removes all records, so that the builder can build another batch in the same memory. The exported fields keep
@@ -78,7 +83,11 @@ func (w *Builder) Size() int { return HeaderSize + len(w.records) }
 // of Add do not change the batch. Build panics for an unknown codec.
 func (w *Builder) Build() Batch {
 	b := make(Batch, HeaderSize, HeaderSize+len(w.records))
-	b = appendCompressed(b, w.Codec, w.records)
+	return w.seal(appendCompressed(b, w.Codec, w.records))
+}
+
+// seal fills in the header of a batch whose records are complete.
+func (w *Builder) seal(b Batch) Batch {
 	attributes := uint16(w.Codec)
 	if w.Transactional {
 		attributes |= transactionalBit

@@ -70,6 +70,17 @@ func expand(codec Codec, payload []byte) source {
 	panic("batch: expand with an unknown codec") // impossible: Validate refuses it
 }
 
+// limitBlocks makes a source fail with errExpanded rather than decompress a larger block. A snappy block can have any
+// size, and an LZ4 block up to 4 MiB. The other codecs decompress in small pieces.
+func limitBlocks(src source, most uint64) {
+	switch s := src.(type) {
+	case *snappySource:
+		s.most = most
+	case *lz4Source:
+		s.most = int(min(most, maxExpanded))
+	}
+}
+
 // Expanded yields the decompressed bytes of all records, in pieces. A record can begin in one piece and end in a later
 // piece. A piece is valid until the next iteration. Expanded decodes no records, so it is much faster than Records.
 //

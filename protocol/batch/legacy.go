@@ -21,6 +21,10 @@ type message struct {
 	magic, attributes byte
 }
 
+// keyAt returns the position of the key in a message. It follows the offset, length, checksum, magic, attributes, a
+// timestamp in format v1, and the length of the key.
+func keyAt(magic byte) int { return magicAt + 2 + 8*int(magic) + 4 }
+
 // NextConverted is like Next, but turns a message of format v0 or v1 into a new batch with the same offsets, timestamps and codec, and without
 // a leader epoch. It never joins messages, so the batches do not depend on where p begins or ends.
 func NextConverted(p []byte) (b Batch, rest []byte, err error) {
@@ -46,7 +50,7 @@ func nextMessage(p []byte) (m message, rest []byte, _ error) {
 	be := binary.BigEndian
 	m.Offset, m.Timestamp, m.magic = int64(be.Uint64(p)), NoTimestamp, p[magicAt]
 	switch length := int(int32(be.Uint32(p[lengthAt:]))); {
-	case m.magic >= Magic || m.Offset < 0 || length < minLegacyLength+8*int(m.magic):
+	case m.magic >= Magic || length < minLegacyLength+8*int(m.magic):
 		return m, nil, errors.New("invalid header")
 	case length > len(p)-logOverhead:
 		return m, nil, ErrShort
@@ -77,8 +81,11 @@ func nextMessage(p []byte) (m message, rest []byte, _ error) {
 }
 
 func (m message) convert() (Batch, error) {
+	if m.Offset < 0 {
+		return nil, errors.New("negative offset")
+	}
 	w := NewBuilder()
-	w.BaseOffset, w.Codec = m.Offset, Codec(m.attributes&codecMask)
+	w.BaseOffset, w.Codec = m.Offset, m.codec()
 	if m.attributes&logAppendTimeBit != 0 {
 		w.LogAppendTime = m.Timestamp
 	}
@@ -114,20 +121,25 @@ func (m message) convert() (Batch, error) {
 	return w.Build(), nil
 }
 
+func (m message) codec() Codec { return Codec(m.attributes & codecMask) }
+
+// payload returns the compressed messages of a wrapper. In format v0, the checksum of an LZ4 frame header is unreliable
+// (KIP-57), so payload corrects it in a copy.
+func (m message) payload() []byte {
+	if m.codec() != LZ4 || m.magic != 0 || len(m.Value) <= 14 {
+		return m.Value
+	}
+	frame := bytes.Clone(m.Value)
+	at := lz4HeaderChecksumAt(frame)
+	frame[at] = byte(xxHash32(frame[4:at]) >> 8)
+	return frame
+}
+
 func (m message) unwrap(codec Codec) (all []byte, _ error) {
 	if codec > LZ4 {
 		return nil, fmt.Errorf("unsupported compression codec %d", codec)
 	}
-	payload := m.Value
-	if codec == LZ4 && m.magic == 0 && len(payload) > 14 { // Kafka wrote a wrong checksum of the frame's header (KIP-57)
-		end := 6
-		if payload[4]&lz4ContentSize != 0 {
-			end += 8
-		}
-		payload = bytes.Clone(payload)
-		payload[end] = byte(xxHash32(payload[4:end]) >> 8)
-	}
-	src := expand(codec, payload)
+	src := expand(codec, m.payload())
 	defer src.release()
 	limitBlocks(src, maxWrapped)
 	for {

@@ -41,13 +41,14 @@ type lz4Source struct {
 	buf      []byte
 	maxBlock int // 0 before the frame's header is read
 	blockSum bool
+	most     int // limit on the size of a decompressed block; see limitBlocks
 }
 
 var lz4Sources = sync.Pool{New: func() any { return new(lz4Source) }}
 
 func newLZ4Source(payload []byte) *lz4Source {
 	s := lz4Sources.Get().(*lz4Source)
-	s.in, s.maxBlock = payload, 0
+	s.in, s.maxBlock, s.most = payload, 0, maxExpanded
 	return s
 }
 
@@ -97,7 +98,8 @@ func (s *lz4Source) next() ([]byte, error) {
 // is usually far too large. franz-go and other clients declare the format's default of 4
 // MiB, even for small blocks.
 func (s *lz4Source) expand(block []byte) ([]byte, error) {
-	limit := min(s.maxBlock, 255*len(block)+16)
+	possible := min(s.maxBlock, 255*len(block)+16)
+	limit := min(possible, s.most)
 	first := lz4FirstTry * len(block)
 	if len(block) < keepBuffer {
 		first = min(first, keepBuffer) // a larger buffer would be allocated for each batch
@@ -107,6 +109,9 @@ func (s *lz4Source) expand(block []byte) ([]byte, error) {
 		n, err := lz4.UncompressBlock(block, s.buf)
 		// The library returns the same error for a small buffer and for corrupt data. So an
 		// error is final only if the buffer had the largest possible size.
+		if err != nil && room == limit && limit < possible {
+			return nil, errExpanded
+		}
 		if err == nil || room == limit {
 			return s.buf[:max(n, 0)], err
 		}
@@ -119,10 +124,7 @@ func (s *lz4Source) header() error {
 		return errTorn
 	}
 	flags, size := s.in[4], s.in[5]
-	end := 6
-	if flags&lz4ContentSize != 0 {
-		end += 8
-	}
+	end := lz4HeaderChecksumAt(s.in)
 	switch {
 	case binary.LittleEndian.Uint32(s.in) != lz4Magic,
 		flags&lz4VersionMask != lz4Version,
@@ -139,6 +141,14 @@ func (s *lz4Source) header() error {
 	s.maxBlock = 1 << (8 + 2*(size>>4)) // 4: 64 KiB, 5: 256 KiB, 6: 1 MiB, 7: 4 MiB
 	s.in = s.in[end+1:]
 	return nil
+}
+
+// lz4HeaderChecksumAt returns the position of the last byte of a frame's header.
+func lz4HeaderChecksumAt(frame []byte) int {
+	if frame[4]&lz4ContentSize != 0 {
+		return 14
+	}
+	return 6
 }
 
 func (s *lz4Source) release() {

@@ -194,10 +194,11 @@ type scanner struct {
 
 var scanners = sync.Pool{New: func() any { return new(scanner) }}
 
-func newScanner(b Batch) *scanner {
+func newScanner(b Batch) *scanner { return newPayloadScanner(b.Codec(), b.Payload()) }
+
+func newPayloadScanner(codec Codec, payload []byte) *scanner {
 	s := scanners.Get().(*scanner)
-	payload := b.Payload()
-	if codec := b.Codec(); codec == None {
+	if codec == None {
 		s.unread, s.total, s.limit = payload, int64(len(payload)), int64(len(payload))
 	} else {
 		s.unread, s.total, s.limit, s.record = nil, 0, expandLimit(len(payload)), maxCompressedRecord
@@ -358,6 +359,21 @@ func (s *scanner) bytes(end int64) (int32, error) {
 	return n, s.discard(int(n))
 }
 
+// readFull fills p with the next bytes.
+func (s *scanner) readFull(p []byte) error {
+	for {
+		n := copy(p, s.unread)
+		s.unread = s.unread[n:]
+		p = p[n:]
+		if len(p) == 0 {
+			return nil
+		}
+		if err := s.fill(); err != nil {
+			return torn(err)
+		}
+	}
+}
+
 func (s *scanner) discard(n int) error {
 	for n > len(s.unread) {
 		n -= len(s.unread)
@@ -456,6 +472,13 @@ func (b Batch) RecordsUpTo(maxBytes int) iter.Seq2[Record, error] {
 		s := newScanner(b)
 		defer s.close()
 		s.record = min(s.record, maxBytes)
+		s.records(b)(yield)
+	}
+}
+
+// records yields the records of b, which must be the scanner's batch.
+func (s *scanner) records(b Batch) iter.Seq2[Record, error] {
+	return func(yield func(Record, error) bool) {
 		base, baseTime, logAppend := b.BaseOffset(), b.BaseTimestamp(), b.LogAppendTime()
 		appendTime := b.MaxTimestamp()
 		var f fields

@@ -41,13 +41,6 @@ func newSnappySource(payload []byte) *snappySource {
 	return s
 }
 
-// limitBlocks is for input that max.message.bytes has not limited. Only snappy has blocks of any size.
-func limitBlocks(src source, most uint64) {
-	if s, ok := src.(*snappySource); ok {
-		s.most = most
-	}
-}
-
 func (s *snappySource) next() ([]byte, error) {
 	if len(s.in) == 0 {
 		return nil, io.EOF
