@@ -11,6 +11,9 @@ PARTITIONS ?= 10000
 IDLE ?= 3m
 SOAK ?= 1h
 IMAGE ?= blumfeld
+PIP ?= pip
+# make -C does not change PWD, so this is the caller's directory.
+PROJECT ?= $(PWD)
 
 # Install system-wide for root and staged installs, and per user otherwise. ROOT expands the ~ in PREFIX=~/opt,
 # because some shells do not.
@@ -28,7 +31,7 @@ LONG_PACKAGES = $(call ADDED_BY,synctests,long)
 SYSTEM_PACKAGES = $(filter-out %/compat/tier %/compat/mirror %/compat/windows,$(call ADDED_BY,,system))
 
 .DEFAULT_GOAL := help
-.PHONY: help build install uninstall dist cluster image test test-long coverage vulncheck check-all test-system failover race race-core fuzz lint platforms compat bench soak torture update scale scale-cluster
+.PHONY: help build install uninstall install-jars install-wheel install-npm dist cluster image test test-long coverage vulncheck check-all test-system failover race race-core fuzz lint platforms compat bench soak torture update scale scale-cluster
 
 help: ## list all targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -50,7 +53,20 @@ install: ## build and install the binary and shell completions; PREFIX defaults 
 uninstall: ## remove the installed files but keep the data; use the same PREFIX and DESTDIR as for make install
 	rm -f "$(ROOT)/bin/blumfeld" "$(BASH_COMPLETION)" "$(FISH_COMPLETION)" "$(ZSH_COMPLETION)"
 
-dist: ## build the archives and the deb, rpm, Python, JavaScript and Java packages in dist/; PLATFORM=linux/amd64 selects one platform; the jar needs a JDK and mvn
+install-jars: ## build the Java and Spring test jars for this machine and install them in the local Maven repository; needs JDK 11 or later and mvn
+	@jars=$$(go run ./integration/dist -local jars) && for jar in $$jars; do \
+	  mvn -q -B -ntp org.apache.maven.plugins:maven-install-plugin:3.1.4:install-file -Dfile="$$jar" && echo "Installed $${jar##*/}" || exit; \
+	done
+
+# The first installation replaces an earlier build of the same version. The second adds missing dependencies.
+install-wheel: ## build the Python test package for this machine and install it in the active environment; PIP="uv pip" selects another installer
+	@wheel=$$(go run ./integration/dist -local wheel) && $(PIP) install --force-reinstall --no-deps "$$wheel" && $(PIP) install --quiet "$$wheel"
+
+install-npm: ## build the Node.js test package for this machine and add it to the dev dependencies of the project in PROJECT, by default the directory where you run make -C
+	@[ -f "$(PROJECT)/package.json" ] || { echo '$(PROJECT) has no package.json. Run: make install-npm PROJECT=/path/to/project' >&2; exit 1; }
+	@package=$$(go run ./integration/dist -local npm) && cd "$(PROJECT)" && npm install --save-dev "$(CURDIR)/$$package"
+
+dist: ## build the archives and the deb, rpm, Python, JavaScript and Java packages in dist/; PLATFORM=linux/amd64 selects one platform; the jars need JDK 11 or later and mvn
 	go run ./integration/dist $(PLATFORM)
 
 cluster: build ## start a local three-broker cluster with its data in DIR; press Ctrl-C to stop it

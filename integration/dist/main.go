@@ -1,11 +1,15 @@
 // Command dist builds Blumfeld's release packages:
 //
 //	go run ./integration/dist [OS/ARCH]
+//	go run ./integration/dist -local jars|wheel|npm
 //
 // It compiles the broker for every platform, or only for OS/ARCH, and writes the results to the dist directory: an
 // archive and a wheel per platform, a deb and an rpm per Linux architecture, one npm package, two jars, their
 // checksums, and the binaries with their licenses. The jars require Maven and a JDK and are skipped without them;
 // everything else requires only Go. Builds are reproducible given the same commit and compilers.
+//
+// With -local, it builds one kind of test package for this machine only, writes it to dist/local, and prints the path
+// of each file.
 //
 // The command owns the package formats. It does not contain the code that launches the broker, which is in the linux,
 // python, node, java and spring directories.
@@ -13,6 +17,7 @@ package main
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -51,7 +56,15 @@ func (p platform) program(name string) string {
 }
 
 func main() {
-	if err := run(os.Args[1:]); err != nil {
+	local := flag.String("local", "", "build only this `package` for this machine: jars, wheel or npm")
+	flag.Parse()
+	var err error
+	if *local != "" {
+		err = runLocal(*local, os.Stdout)
+	} else {
+		err = run(flag.Args())
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "dist:", err)
 		os.Exit(1)
 	}
@@ -76,7 +89,7 @@ func run(only []string) error {
 	r := &release{folder: output}
 	var programs []file
 	for _, p := range chosen {
-		program, err := compileBroker(p)
+		program, err := compileBroker(output, p)
 		if err != nil {
 			return err
 		}
@@ -95,11 +108,7 @@ func run(only []string) error {
 		return err
 	}
 	if hasJava() {
-		classes, err := compileJava()
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(r.writeJar(programs, classes, licences), r.writeSpringJar(licences[0])); err != nil {
+		if err := r.writeJars(programs, licences); err != nil {
 			return err
 		}
 	} else {
@@ -123,10 +132,10 @@ func readLicences() ([]file, error) {
 	return []file{{"LICENSE", own, 0o644}, {"NOTICES", notices, 0o644}}, nil
 }
 
-// compileBroker compiles the broker for a platform.
-func compileBroker(p platform) (file, error) {
+// compileBroker compiles the broker for a platform into dir.
+func compileBroker(dir string, p platform) (file, error) {
 	name := p.program("blumfeld-" + p.os + "-" + p.arch)
-	path := filepath.Join(output, name)
+	path := filepath.Join(dir, name)
 	cmd := exec.Command("integration/dist/compile", path)
 	cmd.Env = append(os.Environ(), "GOOS="+p.os, "GOARCH="+p.arch)
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -138,7 +147,7 @@ func compileBroker(p platform) (file, error) {
 
 // generateCompletions returns the completion scripts for all shells. They come from the program for this machine.
 func generateCompletions() (scripts []file, err error) {
-	program, err := compileBroker(platform{os: runtime.GOOS, arch: runtime.GOARCH})
+	program, err := compileBroker(output, platform{os: runtime.GOOS, arch: runtime.GOARCH})
 	if err != nil {
 		return nil, err
 	}
@@ -159,6 +168,18 @@ func hasJava() bool {
 	_, noMaven := exec.LookPath("mvn")
 	_, noCompiler := exec.LookPath("javac")
 	return noMaven == nil && (noCompiler == nil || os.Getenv("JAVA_HOME") != "")
+}
+
+// writeJars compiles and writes the jar with the broker, and then the Spring jar that depends on it.
+func (r *release) writeJars(programs, licences []file) error {
+	classes, err := compileJava()
+	if err != nil {
+		return err
+	}
+	if err := r.writeJar(programs, classes, licences); err != nil {
+		return err
+	}
+	return r.writeSpringJar(licences[0])
 }
 
 // compileJava compiles the code of both jars, and returns the classes of the first.

@@ -6,12 +6,5 @@
   <artifactId>jars</artifactId>
   <version>1</version>
   <packaging>pom</packaging>
-  <modules><module>java</module></modules>
-  <profiles>
-    <profile>
-      <id>spring</id>
-      <activation><jdk>[17,)</jdk></activation>
-      <modules><module>spring</module></modules>
-    </profile>
-  </profiles>
+  <modules><module>java</module><module>spring</module></modules>
 </project>

@@ -10,13 +10,15 @@ import (
 // release is the packages of one run. Its folder can also have older files, which get no checksums.
 type release struct {
 	folder    string
-	checksums []byte // in the format of sha256sum
+	checksums []byte   // in the format of sha256sum
+	paths     []string // of the packages, in the order written
 }
 
 // add saves packages.
 func (r *release) add(packages ...file) error {
 	for _, f := range packages {
 		r.checksums = fmt.Appendf(r.checksums, "%x  %s\n", sha256.Sum256(f.data), f.name)
+		r.paths = append(r.paths, filepath.Join(r.folder, f.name))
 	}
 	return save(r.folder, packages...)
 }

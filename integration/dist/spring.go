@@ -1,10 +1,6 @@
 package main
 
 import (
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 	"slices"
 
 	"blumfeld/internal/version"
@@ -13,12 +9,7 @@ import (
 // writeSpringJar writes the package for Spring's tests, after compileJava. It is a jar of its own, because it changes what @EmbeddedKafka
 // does. It has no program: its pom.xml depends on the jar of writeJar.
 func (r *release) writeSpringJar(licence file) error {
-	const project = "integration/dist/spring/"
-	if _, err := os.Stat(project + "target"); errors.Is(err, fs.ErrNotExist) {
-		fmt.Fprintln(os.Stderr, "dist: skipping the Spring jar, which requires JDK 17")
-		return nil
-	}
-	classes, err := load(project + "target/classes/blumfeld/spring/*.class")
+	classes, err := load("integration/dist/spring/target/classes/blumfeld/spring/*.class")
 	if err != nil {
 		return err
 	}
@@ -28,6 +19,7 @@ func (r *release) writeSpringJar(licence file) error {
 			text("META-INF/maven/blumfeld/blumfeld-spring/pom.xml", "spring/pom.xml"),
 			hook("META-INF/spring.factories"),
 			hook("META-INF/services/org.junit.platform.launcher.LauncherSessionListener"),
+			hook("META-INF/services/org.junit.platform.launcher.TestExecutionListener"),
 		},
 		within("META-INF/", []file{licence}),
 		within("blumfeld/spring/", classes),

@@ -6,24 +6,23 @@
   <artifactId>blumfeld-spring</artifactId>
   <version>VERSION</version>
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>11</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
   <dependencies>
     <dependency><groupId>blumfeld</groupId><artifactId>blumfeld-kafkatest</artifactId><version>VERSION</version></dependency>
-    <!-- The oldest versions that compat/spring tests. The exclusions save the download of Kafka's server. -->
+    <!-- The oldest supported versions, which JDK 11 can read. The exclusions save the download of Kafka's server. -->
     <dependency>
-      <groupId>org.springframework.kafka</groupId><artifactId>spring-kafka-test</artifactId><version>3.3.16</version><scope>provided</scope>
+      <groupId>org.springframework.kafka</groupId><artifactId>spring-kafka-test</artifactId><version>2.8.11</version><scope>provided</scope>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
     <dependency>
-      <groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>3.9.2</version><scope>provided</scope>
+      <groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>3.1.2</version><scope>provided</scope>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
-    <dependency><groupId>org.springframework</groupId><artifactId>spring-beans</artifactId><version>6.2.19</version><scope>provided</scope></dependency>
-    <dependency><groupId>org.springframework</groupId><artifactId>spring-test</artifactId><version>6.2.19</version><scope>provided</scope></dependency>
-    <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter-api</artifactId><version>5.12.2</version><scope>provided</scope></dependency>
-    <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-launcher</artifactId><version>1.12.2</version><scope>provided</scope></dependency>
+    <dependency><groupId>org.springframework</groupId><artifactId>spring-test</artifactId><version>5.3.31</version><scope>provided</scope></dependency>
+    <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter-api</artifactId><version>5.8.2</version><scope>provided</scope></dependency>
+    <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-launcher</artifactId><version>1.8.2</version><scope>provided</scope></dependency>
   </dependencies>
   <build>
     <plugins>

@@ -277,6 +277,7 @@ public final class KafkaBroker implements BeforeAllCallback, BeforeEachCallback,
       String os = System.getProperty("os.name").startsWith("Mac") ? "darwin" : "linux";
       String arch = System.getProperty("os.arch").equals("aarch64") ? "arm64" : "amd64";
       try (InputStream binary = KafkaBroker.class.getResourceAsStream("blumfeld-" + os + "-" + arch)) {
+        if (binary == null) throw new IOException("this jar has no binary for " + os + "/" + arch + ": run make install-jars on this machine, or use the jar from make dist");
         Path path = Files.createTempFile("blumfeld-", "");
         // The standard input of this shell closes when the JVM ends, even if the JVM is killed. Then the shell deletes the copy.
         cleaner = new ProcessBuilder("sh", "-c", "trap '' HUP INT TERM; cat; rm \"$0\"", path.toString()).start();

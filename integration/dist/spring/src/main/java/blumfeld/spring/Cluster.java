@@ -3,6 +3,7 @@ package blumfeld.spring;
 import blumfeld.kafkatest.KafkaBroker;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -53,7 +54,7 @@ final class Cluster {
         if (e instanceof InterruptedException) Thread.currentThread().interrupt();
         cluster.stop();
         String why = e instanceof ExecutionException ? e.getCause().getMessage() : e.toString();
-        if (attempt == ATTEMPTS || !why.contains("another process uses")) throw new IllegalStateException("Blumfeld did not start as the embedded Kafka: " + why, e);
+        if (attempt == ATTEMPTS || !Advice.isPortConflict(why)) throw new IllegalStateException(Advice.didNotStart(why), e);
       } finally {
         cluster.files.forEach(file -> file.toFile().delete());
       }
@@ -93,7 +94,7 @@ final class Cluster {
   /** Waits for the greeting of a node, and copies its messages to the test's log. */
   private void read(Process process) {
     StringBuilder early = new StringBuilder();
-    try (BufferedReader lines = process.inputReader(StandardCharsets.UTF_8)) {
+    try (BufferedReader lines = new BufferedReader(new InputStreamReader(process.getInputStream(), StandardCharsets.UTF_8))) {
       for (String line; (line = lines.readLine()) != null; ) {
         if (!ready.isDone()) early.append('\n').append(line);
         if (line.startsWith("Blumfeld serves on ")) {
@@ -101,13 +102,13 @@ final class Cluster {
         } else if (line.startsWith("Console: ")) {
           LOG.info(line);
         } else {
-          LOG.warn(line);
+          LOG.warn(Advice.forSpring(line));
         }
       }
     } catch (IOException e) {
       early.append('\n').append(e);
     }
-    ready.completeExceptionally(new IOException(early.isEmpty() ? "the process exited without output" : early.toString().strip()));
+    ready.completeExceptionally(new IOException(early.length() == 0 ? "the process exited without output" : Advice.forSpring(early.toString().strip())));
   }
 
   /** Returns when the ports are free and the data is gone. */

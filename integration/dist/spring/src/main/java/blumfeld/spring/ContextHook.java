@@ -1,6 +1,9 @@
 package blumfeld.spring;
 
 import java.util.List;
+import java.util.Optional;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.kafka.test.context.EmbeddedKafka;
 import org.springframework.test.context.ContextConfigurationAttributes;
 import org.springframework.test.context.ContextCustomizer;
 import org.springframework.test.context.ContextCustomizerFactory;
@@ -9,7 +12,8 @@ import org.springframework.test.context.ContextCustomizerFactory;
 public final class ContextHook implements ContextCustomizerFactory {
   @Override
   public ContextCustomizer createContextCustomizer(Class<?> test, List<ContextConfigurationAttributes> attributes) {
-    StandIns.install(); // not in the constructor: Spring skips a factory that it cannot link
+    Optional<String> problem = StandIns.install(); // not in the constructor: Spring skips a factory that it cannot link
+    if (problem.isPresent() && AnnotatedElementUtils.hasAnnotation(test, EmbeddedKafka.class)) throw new IllegalStateException(problem.get());
     return null;
   }
 }

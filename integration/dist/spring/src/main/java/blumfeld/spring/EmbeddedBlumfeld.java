@@ -22,12 +22,17 @@ import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
-import org.springframework.kafka.test.EmbeddedKafkaBroker;
 import org.springframework.kafka.test.core.BrokerAddress;
 import org.springframework.util.Assert;
 
-/** Implements Spring's embedded broker classes on Blumfeld, with the same documented behavior and exception types. */
-public abstract class EmbeddedBlumfeld implements EmbeddedKafkaBroker {
+/**
+ * Implements Spring's embedded broker classes on Blumfeld, with the same documented behavior and exception types. It cannot refer to
+ * EmbeddedKafkaBroker, which is its subclass before Spring Kafka 3.1 and an interface afterwards. {@link StandInWriter} matches methods by name.
+ */
+public abstract class EmbeddedBlumfeld {
+  private static final String LOOPBACK = "127.0.0.1";
+  private static final String BROKER_NEEDED = "the embedded broker has not been started";
+  private static final String ADDRESS_PROPERTY_NAME = "spring.embedded.kafka.brokers.property";
   private static final String NO_ZOOKEEPER = LOOPBACK + ":0"; // for placeholders in old configurations
   private static final Duration ASSIGNMENT_TIMEOUT = Duration.ofMinutes(1);
 
@@ -35,12 +40,14 @@ public abstract class EmbeddedBlumfeld implements EmbeddedKafkaBroker {
   private final int partitions;
   private final Set<String> topics = ConcurrentHashMap.newKeySet();
   private final Map<String, String> properties = new HashMap<>();
+  private final Map<String, String> published = new HashMap<>(); // system properties
   private int[] ports; // one for each broker
-  private String addressProperty = "spring.kafka.bootstrap-servers";
-  private int adminSeconds = DEFAULT_ADMIN_TIMEOUT;
+  private String addressProperty = Libraries.defaultAddressProperty();
+  private int adminSeconds = 10;
   private volatile Cluster cluster;
+  private boolean running;
 
-  /** Replaces the EmbeddedKafkaKraftBroker constructor. The other constructors replace those of EmbeddedKafkaZKBroker. */
+  /** Replaces the EmbeddedKafkaKraftBroker constructor. The other constructors replace those of the ZooKeeper-based brokers. */
   protected EmbeddedBlumfeld(int count, int partitions, String... topics) {
     this(true, count, partitions, topics);
   }
@@ -66,90 +73,97 @@ public abstract class EmbeddedBlumfeld implements EmbeddedKafkaBroker {
     if (topics != null) this.topics.addAll(Arrays.asList(topics));
   }
 
-  @Override
-  public EmbeddedKafkaBroker kafkaPorts(int... ports) {
+  public EmbeddedBlumfeld kafkaPorts(int... ports) {
     Assert.isTrue(ports.length == this.ports.length, "specify a port for each of the " + this.ports.length + " brokers, or 0 for any free port");
     this.ports = ports.clone();
     return this;
   }
 
-  @Override
-  public EmbeddedKafkaBroker brokerProperties(Map<String, String> properties) {
+  public EmbeddedBlumfeld brokerProperties(Map<String, String> properties) {
     Map<?, ?> unchecked = properties; // callers cast Properties to this type
     unchecked.forEach((key, value) -> this.properties.put(key.toString(), text(value)));
     return this;
   }
 
-  public EmbeddedKafkaBroker brokerProperty(String key, Object value) {
+  public EmbeddedBlumfeld brokerProperty(String key, Object value) {
     properties.put(key, text(value));
     return this;
   }
 
   /** Kafka also takes lists and classes as values. */
   private static String text(Object value) {
-    if (value instanceof Collection<?> list) return list.stream().map(EmbeddedBlumfeld::text).collect(Collectors.joining(","));
-    return value instanceof Class<?> type ? type.getName() : value.toString();
+    if (value instanceof Collection) return ((Collection<?>) value).stream().map(EmbeddedBlumfeld::text).collect(Collectors.joining(","));
+    return value instanceof Class ? ((Class<?>) value).getName() : value.toString();
   }
 
-  @Override
-  public EmbeddedKafkaBroker brokerListProperty(String name) {
+  public EmbeddedBlumfeld brokerListProperty(String name) {
     addressProperty = name;
     return this;
   }
 
-  @Override
-  public EmbeddedKafkaBroker adminTimeout(int seconds) {
+  public EmbeddedBlumfeld adminTimeout(int seconds) {
     adminSeconds = seconds;
     return this;
   }
 
   public void setAdminTimeout(int seconds) { adminSeconds = seconds; }
 
-  // Spring Kafka 3 passes on these attributes of the annotation.
-  public EmbeddedKafkaBroker zkPort(int port) { return this; }
-  public EmbeddedKafkaBroker zkConnectionTimeout(int milliseconds) { return this; }
-  public EmbeddedKafkaBroker zkSessionTimeout(int milliseconds) { return this; }
+  // Spring Kafka 2 and 3 pass on these attributes of the annotation.
+  public EmbeddedBlumfeld zkPort(int port) { return this; }
+  public EmbeddedBlumfeld zkConnectionTimeout(int milliseconds) { return this; }
+  public EmbeddedBlumfeld zkSessionTimeout(int milliseconds) { return this; }
   public void setZkPort(int port) {}
+  public int getZkPort() { return 0; }
   public String getZookeeperConnectionString() { return NO_ZOOKEEPER; }
 
-  /** Starts the brokers. Spring calls it again when it creates the bean. */
-  @Override
+  /** Starts the brokers. Spring calls it again when it creates the bean, and a shared EmbeddedKafkaRule calls it after destroy. */
   public synchronized void afterPropertiesSet() {
-    if (cluster != null) return;
+    if (running) return;
     cluster = Cluster.start(() -> new Plan(kraft, ports, partitions, properties));
+    running = true;
+    // A restart keeps the ports, because cached test contexts still use them.
+    if (!kraft) ports = cluster.addresses().stream().mapToInt(BrokerAddress::getPort).toArray();
     try {
       throwFirst(create(withDefaults(topics)));
     } catch (RuntimeException e) {
       destroy(); // nobody else gets the broker
       throw e;
     }
-    String name = addressProperty != null ? addressProperty : System.getProperty(BROKER_LIST_PROPERTY);
-    if (name != null) System.setProperty(name, getBrokersAsString());
-    System.setProperty(SPRING_EMBEDDED_KAFKA_BROKERS, getBrokersAsString());
+    publishAddress();
+  }
+
+  private void publishAddress() {
+    String name = addressProperty != null ? addressProperty : System.getProperty(ADDRESS_PROPERTY_NAME);
+    if (name != null) published.put(name, getBrokersAsString());
+    published.put("spring.embedded.kafka.brokers", getBrokersAsString());
+    published.forEach(System::setProperty);
     if (!kraft) System.setProperty("spring.embedded.zookeeper.connect", NO_ZOOKEEPER);
   }
 
-  @Override
   public synchronized void destroy() {
-    if (cluster != null) cluster.stop();
+    if (!running) return;
+    running = false;
+    cluster.stop();
+    // Only Spring's ZooKeeper-based brokers remove their address. It would override the configuration files of later tests.
+    if (!kraft) published.forEach(System.getProperties()::remove);
+    published.clear();
   }
 
   public BrokerAddress[] getBrokerAddresses() {
+    // Spring's ZooKeeper-based brokers know fixed ports before the start, and configurations rely on it.
+    if (cluster == null && !kraft) return Arrays.stream(ports).mapToObj(port -> new BrokerAddress(LOOPBACK, port)).toArray(BrokerAddress[]::new);
     Assert.notNull(cluster, BROKER_NEEDED);
     return cluster.addresses().toArray(BrokerAddress[]::new);
   }
 
   public BrokerAddress getBrokerAddress(int broker) { return getBrokerAddresses()[broker]; }
 
-  @Override
   public String getBrokersAsString() {
-    // Spring Kafka 3 knows fixed ports before the start, and configurations rely on it.
-    if (cluster == null && !kraft) return Arrays.stream(ports).mapToObj(port -> LOOPBACK + ":" + port).collect(Collectors.joining(","));
     return Arrays.stream(getBrokerAddresses()).map(BrokerAddress::toString).collect(Collectors.joining(","));
   }
 
-  @Override public Set<String> getTopics() { return new HashSet<>(topics); }
-  @Override public int getPartitionsPerTopic() { return partitions; }
+  public Set<String> getTopics() { return new HashSet<>(topics); }
+  public int getPartitionsPerTopic() { return partitions; }
 
   public <T> T doWithAdminFunction(Function<AdminClient, T> work) {
     AdminClient admin = AdminClient.create(Map.of("bootstrap.servers", getBrokersAsString()));
@@ -167,17 +181,15 @@ public abstract class EmbeddedBlumfeld implements EmbeddedKafkaBroker {
     });
   }
 
-  @Override public void addTopics(String... names) { throwFirst(addTopicsWithResults(names)); }
-  @Override public void addTopics(NewTopic... added) { throwFirst(addTopicsWithResults(added)); }
+  public void addTopics(String... names) { throwFirst(addTopicsWithResults(names)); }
+  public void addTopics(NewTopic... added) { throwFirst(addTopicsWithResults(added)); }
 
-  @Override
   public Map<String, Exception> addTopicsWithResults(String... names) {
     Assert.notNull(cluster, BROKER_NEEDED);
     topics.addAll(List.of(names));
     return create(withDefaults(new HashSet<>(List.of(names))));
   }
 
-  @Override
   public Map<String, Exception> addTopicsWithResults(NewTopic... added) {
     Assert.notNull(cluster, BROKER_NEEDED);
     for (NewTopic topic : added) {
@@ -188,7 +200,7 @@ public abstract class EmbeddedBlumfeld implements EmbeddedKafkaBroker {
   }
 
   private List<NewTopic> withDefaults(Set<String> names) {
-    return names.stream().map(name -> new NewTopic(name, partitions, (short) ports.length)).toList();
+    return names.stream().map(name -> new NewTopic(name, partitions, (short) ports.length)).collect(Collectors.toList());
   }
 
   /** Returns the exception of each topic, which is null after a success. */
@@ -211,23 +223,20 @@ public abstract class EmbeddedBlumfeld implements EmbeddedKafkaBroker {
     results.values().stream().filter(Objects::nonNull).findFirst().ifPresent(e -> { throw new KafkaException(e); });
   }
 
-  @Override public void consumeFromAllEmbeddedTopics(Consumer<?, ?> consumer) { consumeFromAllEmbeddedTopics(consumer, false); }
-  @Override public void consumeFromAnEmbeddedTopic(Consumer<?, ?> consumer, String name) { consumeFromEmbeddedTopics(consumer, false, name); }
-  @Override public void consumeFromEmbeddedTopics(Consumer<?, ?> consumer, String... names) { consumeFromEmbeddedTopics(consumer, false, names); }
+  public void consumeFromAllEmbeddedTopics(Consumer<?, ?> consumer) { consumeFromAllEmbeddedTopics(consumer, false); }
+  public void consumeFromAnEmbeddedTopic(Consumer<?, ?> consumer, String name) { consumeFromEmbeddedTopics(consumer, false, name); }
+  public void consumeFromEmbeddedTopics(Consumer<?, ?> consumer, String... names) { consumeFromEmbeddedTopics(consumer, false, names); }
 
-  @Override
   public void consumeFromAllEmbeddedTopics(Consumer<?, ?> consumer, boolean seekToEnd) {
     consumeFromEmbeddedTopics(consumer, seekToEnd, topics.toArray(String[]::new));
   }
 
-  @Override
   public void consumeFromAnEmbeddedTopic(Consumer<?, ?> consumer, boolean seekToEnd, String name) {
     consumeFromEmbeddedTopics(consumer, seekToEnd, name);
   }
 
-  @Override
   public void consumeFromEmbeddedTopics(Consumer<?, ?> consumer, boolean seekToEnd, String... names) {
-    List<String> unknown = Arrays.stream(names).filter(name -> !topics.contains(name)).toList();
+    List<String> unknown = Arrays.stream(names).filter(name -> !topics.contains(name)).collect(Collectors.toList());
     Assert.state(unknown.isEmpty(), () -> "topic(s):'" + unknown + "' are not in embedded topic list");
     CompletableFuture<Collection<TopicPartition>> assignment = new CompletableFuture<>();
     consumer.subscribe(List.of(names), new ConsumerRebalanceListener() {

@@ -30,6 +30,7 @@ final class Plan {
   final List<String> warnings = new ArrayList<>();
 
   private final boolean kraft;
+  private final boolean beforeKafka4 = Libraries.kafkaIsBefore4();
   private final int[] ports;
   private final Map<String, String> given;
   private final List<String> controllerNames;
@@ -37,8 +38,18 @@ final class Plan {
   private final Listener main; // the test gets its address
   private final List<ServerSocket> held = new ArrayList<>(); // so that no two listeners get the same free port
 
-  private record Listener(String name, String host, int port) {
+  private static final class Listener {
     private static final Pattern FORM = Pattern.compile("([^:]+)://(.*):(\\d{1,5})");
+
+    final String name;
+    final String host;
+    final int port;
+
+    Listener(String name, String host, int port) {
+      this.name = name;
+      this.host = host;
+      this.port = port;
+    }
 
     static Listener parse(String text) {
       Matcher parts = FORM.matcher(text);
@@ -74,6 +85,7 @@ final class Plan {
     Map<String, String> p = new HashMap<>(given);
     p.keySet().removeIf(key -> OURS.contains(key) || key.startsWith("zookeeper."));
     int count = ports.length;
+    if (beforeKafka4) p.putIfAbsent("blumfeld.kafka.defaults", "3");
     p.putIfAbsent("num.partitions", "" + partitions);
     p.putIfAbsent("offsets.topic.replication.factor", kraft ? "" + count : "1");
     if (!kraft) p.putIfAbsent("default.replication.factor", "" + count);
@@ -99,7 +111,7 @@ final class Plan {
     List<Listener> own = new ArrayList<>();
     List<Listener> advertised = new ArrayList<>(forClients(given.getOrDefault("advertised.listeners", "")));
     for (Listener listener : listeners) {
-      int port = listener == main ? mainPort(id) : id == 0 && listener.port != 0 ? listener.port : hold(0);
+      int port = listener == main ? mainPort(id) : id == 0 && listener.port != 0 ? fixedPort(listener) : hold(0);
       own.add(listener.at(port));
       advertised.replaceAll(a -> a.name.equals(listener.name) && (a.port == 0 || a.port == listener.port) ? a.at(port) : a);
       if (listener == main) addresses.add(new BrokerAddress(host(), port));
@@ -120,10 +132,16 @@ final class Plan {
 
   /** Where Kafka would ignore a port, a test can pass although the port is taken. Then it must pass here too. */
   private int mainPort(int id) {
-    if (id == 0 && main.port != 0) return kraft && main.name.equals(KIT_LISTENER) ? ifFree(main.port) : main.port;
+    if (id == 0 && main.port != 0) return fixedPort(main);
     if (ports[id] != 0) return kraft ? ifFree(ports[id]) : ports[id];
     String port = given.getOrDefault("port", "").trim();
     return id == 0 && port.matches("\\d{1,5}") ? ifFree(Integer.parseInt(port)) : hold(0);
+  }
+
+  /** Most versions of Kafka 3's KRaft test kit overwrite all of `listeners`. */
+  private int fixedPort(Listener listener) {
+    boolean ignoredByKafka = kraft && (beforeKafka4 || listener.name.equals(KIT_LISTENER));
+    return ignoredByKafka ? ifFree(listener.port) : listener.port;
   }
 
   private int ifFree(int port) {
@@ -155,11 +173,11 @@ final class Plan {
   }
 
   private List<Listener> forClients(String list) {
-    return split(list).stream().map(Listener::parse).filter(listener -> !controllerNames.contains(listener.name)).toList();
+    return split(list).stream().map(Listener::parse).filter(listener -> !controllerNames.contains(listener.name)).collect(Collectors.toList());
   }
 
   private static List<String> split(String list) {
-    return Arrays.stream(list.split(",")).map(String::trim).filter(entry -> !entry.isEmpty()).toList();
+    return Arrays.stream(list.split(",")).map(String::trim).filter(entry -> !entry.isEmpty()).collect(Collectors.toList());
   }
 
   private static String join(List<Listener> list) {

@@ -8,7 +8,6 @@ import org.springframework.asm.ClassWriter;
 import org.springframework.asm.FieldVisitor;
 import org.springframework.asm.MethodVisitor;
 import org.springframework.asm.Opcodes;
-import org.springframework.asm.SpringAsmInfo;
 import org.springframework.asm.Type;
 
 /**
@@ -17,21 +16,31 @@ import org.springframework.asm.Type;
  */
 final class StandInWriter extends ClassVisitor {
   private static final String BASE = Type.getInternalName(EmbeddedBlumfeld.class);
-  private static final String UNSUPPORTED = Type.getInternalName(UnsupportedOperationException.class);
 
-  private StandInWriter(ClassWriter out) {
-    super(SpringAsmInfo.ASM_VERSION, out);
+  private final String refusal; // if not null, every method and constructor throws an exception with this message
+
+  private StandInWriter(ClassWriter out, String refusal) {
+    super(Opcodes.ASM7, out); // the compiler inlines this constant, so old versions of Spring must accept it too
+    this.refusal = refusal;
   }
 
-  static byte[] write(byte[] original) {
+  static byte[] forwarding(byte[] original) {
+    return write(original, null);
+  }
+
+  static byte[] refusing(byte[] original, String message) {
+    return write(original, message);
+  }
+
+  private static byte[] write(byte[] original, String refusal) {
     ClassWriter out = new ClassWriter(ClassWriter.COMPUTE_MAXS);
-    new ClassReader(original).accept(new StandInWriter(out), ClassReader.SKIP_CODE | ClassReader.SKIP_DEBUG);
+    new ClassReader(original).accept(new StandInWriter(out, refusal), ClassReader.SKIP_CODE | ClassReader.SKIP_DEBUG);
     return out.toByteArray();
   }
 
   @Override
   public void visit(int version, int access, String name, String signature, String parent, String[] interfaces) {
-    super.visit(version, access, name, null, BASE, interfaces);
+    super.visit(version, access, name, null, refusal == null ? BASE : parent, interfaces);
   }
 
   @Override
@@ -44,15 +53,23 @@ final class StandInWriter extends ClassVisitor {
     if ((access & Opcodes.ACC_PUBLIC) == 0) return null;
     MethodVisitor code = super.visitMethod(access, name, descriptor, signature, exceptions);
     code.visitCode();
-    String ours = (access & Opcodes.ACC_STATIC) == 0 ? find(name, descriptor) : null;
-    if (ours == null) {
-      refuse(code, name);
+    if (refusal == null) {
+      implement(code, access, name, descriptor);
     } else {
-      forward(code, name, descriptor, ours);
+      raise(code, IllegalStateException.class, refusal);
     }
     code.visitMaxs(0, 0);
     code.visitEnd();
     return null;
+  }
+
+  private static void implement(MethodVisitor code, int access, String name, String descriptor) {
+    String ours = (access & Opcodes.ACC_STATIC) == 0 ? find(name, descriptor) : null;
+    if (ours == null) {
+      raise(code, UnsupportedOperationException.class, Advice.unsupportedMethod(name));
+    } else {
+      forward(code, name, descriptor, ours);
+    }
   }
 
   /** Returns the descriptor of our method or constructor, or null. */
@@ -77,11 +94,12 @@ final class StandInWriter extends ClassVisitor {
     code.visitInsn(result.getOpcode(Opcodes.IRETURN));
   }
 
-  private static void refuse(MethodVisitor code, String name) {
-    code.visitTypeInsn(Opcodes.NEW, UNSUPPORTED);
+  private static void raise(MethodVisitor code, Class<? extends RuntimeException> exception, String message) {
+    String type = Type.getInternalName(exception);
+    code.visitTypeInsn(Opcodes.NEW, type);
     code.visitInsn(Opcodes.DUP);
-    code.visitLdcInsn("Blumfeld replaced the embedded Kafka and does not support " + name + "(). Run this test with -D" + StandIns.SWITCH + "=false");
-    code.visitMethodInsn(Opcodes.INVOKESPECIAL, UNSUPPORTED, "<init>", "(Ljava/lang/String;)V", false);
+    code.visitLdcInsn(message);
+    code.visitMethodInsn(Opcodes.INVOKESPECIAL, type, "<init>", "(Ljava/lang/String;)V", false);
     code.visitInsn(Opcodes.ATHROW);
   }
 }

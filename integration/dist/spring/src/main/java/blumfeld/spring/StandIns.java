@@ -1,9 +1,11 @@
 package blumfeld.spring;
 
 import java.io.IOException;
-import java.io.InputStream;
 import java.lang.invoke.MethodHandles;
-import org.springframework.kafka.test.EmbeddedKafkaBroker;
+import java.util.Optional;
+import org.apache.commons.logging.LogFactory;
+import org.springframework.asm.ClassReader;
+import org.springframework.asm.Opcodes;
 
 /**
  * Makes Spring's broker classes subclasses of {@link EmbeddedBlumfeld}.
@@ -13,49 +15,72 @@ import org.springframework.kafka.test.EmbeddedKafkaBroker;
  * and the JVM tells us if we are too late.
  */
 final class StandIns {
-  static final String SWITCH = "blumfeld.spring.enabled";
-  private static final String PACKAGE = "org.springframework.kafka.test.";
-  private static boolean installed;
+  private static final String BROKER = Libraries.PACKAGE + "EmbeddedKafkaBroker"; // a class until Spring Kafka 3.0, then an interface
+  private static final String KRAFT_BROKER = Libraries.PACKAGE + "EmbeddedKafkaKraftBroker";
+  private static final String ZOOKEEPER_BROKER = Libraries.PACKAGE + "EmbeddedKafkaZKBroker"; // removed in Spring Kafka 4
+  private static final String FACTORY = Libraries.PACKAGE + "EmbeddedKafkaBrokerFactory";
+
+  private static boolean attempted;
+  private static String problem;
 
   private StandIns() {}
 
-  static synchronized void install() {
-    if (installed || "false".equalsIgnoreCase(System.getProperty(SWITCH))) return;
-    try {
-      // A parent project can give the dependency to modules without Spring Kafka.
-      if (read("EmbeddedKafkaBroker") != null) {
-        if (!replace("EmbeddedKafkaKraftBroker")) throw refusal("unsupported version of spring-kafka-test", null);
-        replace("EmbeddedKafkaZKBroker"); // the default of Spring Kafka 3
-      }
-    } catch (IOException | ReflectiveOperationException | LinkageError e) {
-      throw refusal(e.toString(), e);
+  /** Returns the reason if Blumfeld cannot be the broker. An exception would also stop the tests that need no broker. */
+  static synchronized Optional<String> install() {
+    boolean disabled = "false".equalsIgnoreCase(System.getProperty(Advice.SWITCH));
+    // A parent project can give the dependency to modules without Spring Kafka.
+    if (disabled || !Libraries.has(BROKER)) return Optional.empty();
+    if (!attempted) {
+      attempted = true;
+      problem = attempt();
+      if (problem != null) LogFactory.getLog(StandIns.class).warn(problem);
     }
-    installed = true;
+    return Optional.ofNullable(problem);
   }
 
-  /** Returns false if Spring has no such class. */
-  private static boolean replace(String name) throws IOException, ReflectiveOperationException {
-    byte[] original = read(name);
-    if (original == null) return false;
-    byte[] standIn = StandInWriter.write(original);
+  private static String attempt() {
     try {
-      MethodHandles.privateLookupIn(EmbeddedKafkaBroker.class, MethodHandles.lookup()).defineClass(standIn);
+      boolean isInterface = (new ClassReader(Libraries.read(BROKER)).getAccess() & Opcodes.ACC_INTERFACE) != 0;
+      return isInterface ? replaceImplementations() : replaceBrokerClass();
+    } catch (IOException | ReflectiveOperationException | LinkageError | RuntimeException e) {
+      return Advice.cannotReplace(e.toString());
+    }
+  }
+
+  private static String replaceImplementations() throws IOException, ReflectiveOperationException {
+    Class<?> neighbor = Libraries.load(BROKER);
+    if (!Libraries.has(KRAFT_BROKER)) return refuse(FACTORY, neighbor);
+    String failure = replace(KRAFT_BROKER, neighbor);
+    if (failure != null || !Libraries.has(ZOOKEEPER_BROKER)) return failure;
+    return replace(ZOOKEEPER_BROKER, neighbor);
+  }
+
+  private static String replaceBrokerClass() throws IOException, ReflectiveOperationException {
+    // The broker is the only top-level class in its package. Loading one of its inner classes does not load it.
+    Class<?> neighbor = Libraries.load(BROKER + "$1");
+    return Libraries.springKafkaIsTooOld() ? refuse(BROKER, neighbor) : replace(BROKER, neighbor);
+  }
+
+  /** Returns null after a success. */
+  private static String replace(String name, Class<?> neighbor) throws IOException, ReflectiveOperationException {
+    define(StandInWriter.forwarding(Libraries.read(name)), neighbor);
+    boolean replaced = Libraries.load(name).getSuperclass() == EmbeddedBlumfeld.class;
+    return replaced ? null : Advice.loadedTooEarly(name.substring(Libraries.PACKAGE.length()));
+  }
+
+  /** Makes the class that creates brokers throw an exception, so that no test runs on Kafka unnoticed. Returns its message. */
+  private static String refuse(String name, Class<?> neighbor) throws IOException, IllegalAccessException {
+    String message = Advice.unsupportedVersion(Libraries.springKafkaVersion());
+    if (Libraries.has(name)) define(StandInWriter.refusing(Libraries.read(name), message), neighbor);
+    return message;
+  }
+
+  /** Defines a class in the package of its neighbor, unless it is already loaded. */
+  private static void define(byte[] standIn, Class<?> neighbor) throws IllegalAccessException {
+    try {
+      MethodHandles.privateLookupIn(neighbor, MethodHandles.lookup()).defineClass(standIn);
     } catch (LinkageError e) {
       if (e.getClass() != LinkageError.class) throw e; // only a duplicate has no subclass
-      if (Class.forName(PACKAGE + name, false, EmbeddedKafkaBroker.class.getClassLoader()).getSuperclass() != EmbeddedBlumfeld.class) {
-        throw refusal("the class " + name + " was loaded too early. Run the tests on the JUnit Platform, which also has engines for JUnit 4 and TestNG", e);
-      }
     }
-    return true;
-  }
-
-  private static byte[] read(String name) throws IOException {
-    try (InputStream in = StandIns.class.getClassLoader().getResourceAsStream((PACKAGE + name).replace('.', '/') + ".class")) {
-      return in == null ? null : in.readAllBytes();
-    }
-  }
-
-  private static IllegalStateException refusal(String why, Throwable cause) {
-    return new IllegalStateException("Blumfeld cannot replace the embedded Kafka: " + why + ". To test with Kafka, set -D" + SWITCH + "=false", cause);
   }
 }
