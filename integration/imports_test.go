@@ -226,6 +226,7 @@ var allowed = map[string][]string{
 	"compat/helm":           {},
 	"compat/jsonschema":     {"compat/report", "schema/codec", "schema/jsonschema"}, // the official test suite calls the validator directly
 	"compat/kafka":          {},
+	"compat/legacy":         {"compat/broker", "compat/report", "integration/process"}, // the SASL and failover cases start their own brokers
 	"compat/mirror":         {},
 	"compat/promises":       {},
 	"compat/registry":       {"compat/report"},
