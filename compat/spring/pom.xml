@@ -11,11 +11,14 @@
     </dependencies>
   </dependencyManagement>
   <dependencies>
-    <!-- Boot 4 has a starter for Kafka, and Boot 3 has that code in its core. -->
+    <!-- Boot 4 has a starter for Kafka, and older releases have that code in their core. -->
     <dependency><groupId>org.springframework.boot</groupId><artifactId>${starter}</artifactId></dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-test</artifactId></dependency>
     <dependency><groupId>org.springframework.kafka</groupId><artifactId>spring-kafka</artifactId></dependency>
     <dependency><groupId>org.springframework.kafka</groupId><artifactId>spring-kafka-test</artifactId></dependency>
     <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams</artifactId></dependency>
+    <!-- Older releases manage these versions, but their starters do not include the libraries. -->
+    <dependency><groupId>org.awaitility</groupId><artifactId>awaitility</artifactId></dependency>
+    <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-launcher</artifactId></dependency>
   </dependencies>
 </project>

@@ -33,7 +33,8 @@ class ConditionTest {
   void defaults() throws Exception {
     Witness.check(address);
     assertThat(EmbeddedKafkaCondition.getBroker()).isSameAs(broker);
-    assertThat(System.getProperty("spring.kafka.bootstrap-servers")).isEqualTo(address);
+    assertThat(System.getProperty("spring.embedded.kafka.brokers")).isEqualTo(address);
+    assertThat(System.getProperty("spring.kafka.bootstrap-servers")).isEqualTo(Witness.bootIsAtLeast(3) ? address : null);
     assertThat(KafkaTestUtils.producerProps(broker)).containsEntry("bootstrap.servers", address);
     assertThat(broker.getPartitionsPerTopic()).isEqualTo(2);
     assertThat(Witness.replicas(address, "news")).containsExactly(1, 1);

@@ -25,12 +25,13 @@ class ContextTest {
 
   @Autowired EmbeddedKafkaBroker broker;
   @Value("${own.brokers}") String own;
-  @Value("${spring.embedded.kafka.brokers}") String usual;
+  @Value("${spring.embedded.kafka.brokers:}") String usual;
 
   @Test
   void attributes() throws Exception {
     Witness.check(own);
-    assertThat(broker.getBrokersAsString()).isEqualTo(own).isEqualTo(usual);
+    assertThat(broker.getBrokersAsString()).isEqualTo(own);
+    if (Witness.bootIsAtLeast(3)) assertThat(usual).isEqualTo(own); // Spring Kafka 2 sets only one property
     assertThat(Witness.replicas(own, "prices")).containsExactly(1, 1, 1);
     assertThat(Witness.property(own, "num.partitions")).isEqualTo("3");
     assertThat(Witness.property(own, "message.max.bytes")).isEqualTo("3000");

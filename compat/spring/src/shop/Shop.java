@@ -45,7 +45,8 @@ public class Shop {
     @KafkaListener(topics = "orders", groupId = "till")
     void pay(String product) {
       transactions.executeInTransaction(template -> {
-        template.send("payments", product).join();
+        template.send("payments", product);
+        template.flush();
         if (product.equals("stone") || product.equals("pear") && tried.add(product)) throw new IllegalStateException("no " + product);
         return null;
       });

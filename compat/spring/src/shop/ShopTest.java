@@ -23,7 +23,7 @@ import org.springframework.test.annotation.DirtiesContext;
 import suite.Witness;
 
 @SpringBootTest
-@EmbeddedKafka(topics = {"orders", "payments", "totals"}, partitions = 1, adminTimeout = 60)
+@EmbeddedKafka(topics = {"orders", "payments", "totals"}, partitions = 1, adminTimeout = 60, bootstrapServersProperty = "spring.kafka.bootstrap-servers")
 @DirtiesContext
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ShopTest {
@@ -59,7 +59,7 @@ class ShopTest {
   @Tag("blumfeld")
   void doctorHasNoAdvice() throws Exception {
     await().until(() -> listeners.getAllListenerContainers().stream().noneMatch(listener -> listener.getAssignedPartitions().isEmpty()));
-    assertThat(listeners.getAllListenerContainers()).hasSize(6);
+    assertThat(listeners.getAllListenerContainers()).hasSize(EmbeddedKafkaBroker.class.isInterface() ? 6 : 8); // older versions use a topic per retry
     broker.addTopics("canary");
     String diagnosis;
     try (var canary = Witness.consumer(broker.getBrokersAsString())) {

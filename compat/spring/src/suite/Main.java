@@ -47,7 +47,7 @@ public final class Main implements TestExecutionListener {
   }
 
   private static String name(TestIdentifier test) {
-    return test.getSource().orElse(null) instanceof MethodSource method
-        ? method.getJavaClass().getSimpleName() + "." + method.getMethodName() : test.getDisplayName();
+    return test.getSource().filter(MethodSource.class::isInstance).map(MethodSource.class::cast)
+        .map(method -> method.getJavaClass().getSimpleName() + "." + method.getMethodName()).orElse(test.getDisplayName());
   }
 }

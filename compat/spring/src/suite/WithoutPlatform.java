@@ -1,5 +1,6 @@
 package suite;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import org.springframework.context.annotation.Configuration;
@@ -15,9 +16,14 @@ public class WithoutPlatform {
   @Configuration
   static class Empty {}
 
+  @ContextConfiguration(classes = Empty.class)
+  static class NeedsNoBroker {}
+
   public static void main(String[] arguments) throws Exception {
     if (arguments[0].equals("late")) {
-      Class.forName("org.springframework.kafka.test.EmbeddedKafkaKraftBroker");
+      Class<?> broker = EmbeddedKafkaBroker.class;
+      if (broker.isInterface()) Class.forName("org.springframework.kafka.test.EmbeddedKafkaKraftBroker");
+      assertThat(new TestContextManager(NeedsNoBroker.class).getTestContext().getApplicationContext().getBeansOfType(Empty.class)).hasSize(1);
       assertThatThrownBy(() -> new TestContextManager(WithoutPlatform.class)).hasMessageContainingAll("Blumfeld cannot replace", "too early");
     } else {
       Witness.check(new TestContextManager(WithoutPlatform.class).getTestContext().getApplicationContext().getBean(EmbeddedKafkaBroker.class).getBrokersAsString());

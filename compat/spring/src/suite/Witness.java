@@ -13,6 +13,7 @@ import java.net.URI;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -20,6 +21,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
+import org.springframework.boot.SpringBootVersion;
 
 /** Asks a broker, without Spring. */
 public final class Witness {
@@ -41,6 +43,10 @@ public final class Witness {
     }
   }
 
+  public static boolean bootIsAtLeast(int major) {
+    return Integer.parseInt(SpringBootVersion.getVersion().split("\\.")[0]) >= major;
+  }
+
   public static Admin admin(String addresses) {
     return Admin.create(Map.of("bootstrap.servers", addresses));
   }
@@ -59,7 +65,7 @@ public final class Witness {
   public static List<Integer> replicas(String addresses, String topic) throws Exception {
     try (var consumer = consumer(addresses)) {
       return await().pollInSameThread().until(() -> consumer.listTopics().get(topic), partitions -> partitions != null)
-          .stream().map(partition -> partition.replicas().length).toList();
+          .stream().map(partition -> partition.replicas().length).collect(Collectors.toList());
     }
   }
 

@@ -83,10 +83,25 @@ class PropertiesTest {
   void takenPort() throws Exception {
     try (ServerSocket taken = Witness.takePort()) {
       int port = taken.getLocalPort();
-      assertThatThrownBy(() -> start("listeners=PLAINTEXT://localhost:" + port)).hasMessageContainingAll("Blumfeld did not start", "another process uses", ":" + port);
+      assertThatThrownBy(() -> start("listeners=PLAINTEXT://localhost:" + port)).hasMessageContainingAll("Blumfeld did not start", "another process uses", ":" + port)
+          .hasMessageContaining("@DirtiesContext").hasMessageNotContaining("--");
       EmbeddedKafkaKraftBroker broker = kraft(1).kafkaPorts(port); // Kafka would ignore it
       broker.afterPropertiesSet();
       assertThat(broker.getBrokersAsString()).doesNotEndWith(":" + port);
+      Witness.check(broker.getBrokersAsString());
+    }
+  }
+
+  /** Two cached contexts can have the same fixed listener, because the KRaft test kit of Kafka 3 ignores it. */
+  @Test
+  void takenListenerInKraftMode() throws Exception {
+    try (ServerSocket taken = Witness.takePort()) {
+      EmbeddedKafkaBroker broker = kraft(1).brokerProperty("listeners", "PLAINTEXT://localhost:" + taken.getLocalPort());
+      if (Witness.bootIsAtLeast(4)) {
+        assertThatThrownBy(broker::afterPropertiesSet).hasMessageContaining("another process uses");
+        return;
+      }
+      broker.afterPropertiesSet();
       Witness.check(broker.getBrokersAsString());
     }
   }
@@ -122,6 +137,8 @@ class PropertiesTest {
   @Test
   void refusals() {
     assertThatThrownBy(() -> start("num.partitions=many")).hasMessageContainingAll("Blumfeld did not start", "num.partitions");
+    assertThatThrownBy(() -> start("listeners=SASL_PLAINTEXT://localhost:0"))
+        .hasMessageContaining("the system property java.security.auth.login.config").hasMessageNotContaining("KAFKA_OPTS");
     assertThatThrownBy(() -> start("listeners=localhost")).hasMessageContaining("NAME://HOST:PORT");
     assertThatThrownBy(() -> start(Map.of("topics", new String[] {"no spaces"}, "adminTimeout", 60))).hasMessageContaining("InvalidTopicException");
     assertThatThrownBy(() -> start(Map.of("count", 2, "brokerProperties", new String[] {"num.partitions=many"}))).hasMessageContaining("num.partitions");
