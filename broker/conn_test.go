@@ -38,7 +38,7 @@ func TestInvalidRequestClosesOnlyItsConnection(t *testing.T) {
 		{"an empty frame", []byte{0, 0, 0, 0}},
 		{"half a header", frame("0003 00")},
 		{"a version that is not served", frame("0003 0063 00000001 ffff")},
-		{"Produce below the served versions", frame("0000 0002 00000001 ffff 0001 00000000 00000000")},
+		{"ShareFetch below the served versions", frame("004e 0000 00000001 ffff 00")},
 		{"an array longer than the frame", frame("0003 0001 00000001 ffff 7fffffff")},
 		{"TLS", frame("1603 0100 0001 0000 fc03 03")},
 	} {

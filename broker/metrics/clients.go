@@ -26,6 +26,12 @@ func clientFamilies() []family {
 				}
 			}},
 		{isCounter, "request_errors_total", "Responses that contain an error code. Each code is counted once per response, regardless of the number of partitions.", []string{"api", "error"}, requestErrors},
+		{isCounter, "legacy_requests_total", "Requests in a protocol version that Kafka 4 rejects. Beyond 1,000 series, further clients share the client ID `(other)`.", []string{"api", "version", "client_id"},
+			func(s *snapshot, out series) {
+				for r, n := range s.Server.LegacyRequests() {
+					out.add(n, r.API, strconv.Itoa(int(r.Version)), r.ClientID)
+				}
+			}},
 		{isCounter, "throttled_requests_total", "Requests throttled because the client exceeded a quota.", api,
 			func(s *snapshot, out series) {
 				for name, r := range s.Server.Requests() {

@@ -115,6 +115,7 @@ func (c *conn) handshake(ctx, waitCtx context.Context) (err error) {
 	if err != nil {
 		if !isDisconnect(err) {
 			c.logger.Warn("connection not admitted", "listener", c.origin.listener, "err", err)
+			c.recordDisconnect(err)
 		}
 		return errStopping
 	}

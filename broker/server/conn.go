@@ -132,13 +132,21 @@ func (c *conn) serve(ctx, waitCtx context.Context) {
 		err = writeErr // the root cause; the reader only saw a closed socket
 	}
 
+	if cause := c.socket.abortCause(); cause != nil {
+		err = cause
+	}
+	failed := err != nil && !errors.Is(err, errStopping) && !isDisconnect(err)
+	if failed {
+		c.recordDisconnect(err)
+	}
+
 	closedByClient := errors.Is(err, io.EOF) || oserr.Is(err, syscall.ECONNRESET)
 	c.client.evidence.Close(c.server.opts.Now(), closedByClient)
 	c.writer.discard()
 	c.reader.discard()
 	c.socket.closeGracefully()
 
-	if err != nil && !errors.Is(err, errStopping) && !isDisconnect(err) {
+	if failed {
 		c.logger.Warn("connection closed", "listener", c.origin.listener, "err", err)
 	}
 }
@@ -297,9 +305,13 @@ func (c *conn) handle(ctx, waitCtx context.Context, frame []byte) (err error) {
 	}
 	c.addEvidence(r)
 	c.setClientPort(r)
+	handler := index.Lookup(r.Key)
+	if r.Version < handler.Kafka4Min {
+		c.recordLegacy(r)
+	}
 
 	traced := s.opts.Tap.Request(c.id, r, frame)
-	reply := c.execute(r, func() api.Reply { return c.account.Handle(ctx, index.Lookup(r.Key), s.opts.Deps, r) })
+	reply := c.execute(r, func() api.Reply { return c.account.Handle(ctx, handler, s.opts.Deps, r) })
 	if err := c.send(waitCtx, pendingResponse{request: r, reply: reply, trace: traced, free: free}); err != nil {
 		return err
 	}

@@ -206,7 +206,7 @@ func (t *connTable) evictSlowHandshakeLocked(count *connectionCount) {
 	t.wg.Go(func() { // outside the lock
 		oldest.logger.Warn("connection closed: not yet authenticated, evicted to make room for a new connection",
 			"listener", oldest.origin.listener)
-		oldest.socket.close()
+		oldest.socket.abort(errEvicted)
 	})
 }
 

@@ -77,7 +77,7 @@ func (c *conn) reserveHandling(waitCtx context.Context, decodeBytes int64) (free
 	}
 
 	// A client must not pin the memory by requesting a long wait or by never reading its response.
-	timeout := time.AfterFunc(holdTimeout, c.socket.close)
+	timeout := c.socket.abortAfterHoldTimeout()
 	cancelCleanup := context.AfterFunc(waitCtx, func() {
 		timeout.Stop()
 		release()

@@ -71,7 +71,7 @@ func (r *responseMemory) finishBuilding() {
 		r.garbage = true
 	}
 	if r.size > 0 && r.timeout == nil {
-		r.timeout = time.AfterFunc(holdTimeout, r.socket.close)
+		r.timeout = r.socket.abortAfterHoldTimeout()
 	}
 }
 

@@ -57,6 +57,7 @@ type Server struct {
 	controllerIndex api.Index   // APIs on controller listeners
 	http            *httpServer // nil without Options.Web
 	counts          RequestCounts
+	legacy          legacyCounts
 
 	conns            connTable
 	overrides        ipOverrides
@@ -138,6 +139,8 @@ func (s *Server) Serve(l net.Listener, name string) {
 	})
 }
 
+var errEvicted = errors.New("evicted at the connection limit, to make room for another connection")
+
 // accept starts serving a new connection, or closes it if a limit is reached. loopback is true if the listening socket
 // is bound to a loopback address.
 func (s *Server) accept(nc net.Conn, listener string, loopback bool) {
@@ -149,11 +152,14 @@ func (s *Server) accept(nc net.Conn, listener string, loopback bool) {
 		if !errors.Is(err, errNoDescriptor) {
 			s.logger.Warn("connection refused", "peer", nc.RemoteAddr(), "err", err)
 		}
+		if !errors.Is(err, errStopping) {
+			c.recordDisconnect(err)
+		}
 		c.socket.close()
 		return
 	}
 	if evicted != nil {
-		evicted.socket.close()
+		evicted.socket.abort(errEvicted)
 	}
 
 	if tcp, ok := socketOf(nc).(*net.TCPConn); ok {

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"sync/atomic"
@@ -19,8 +20,9 @@ type socket struct {
 	stream      net.Conn           // for reads and writes: nc, or the wrapper that the handshake installed, such as TLS
 	cancelWaits context.CancelFunc // cancels the connection's waitCtx
 
-	stopping atomic.Bool // the reader must not start another request
-	detached atomic.Bool // Detach took over nc
+	stopping atomic.Bool           // the reader must not start another request
+	detached atomic.Bool           // Detach took over nc
+	cause    atomic.Pointer[error] // see abort
 }
 
 // stop ends the connection gracefully: requests in progress get their responses, and no new ones are read.
@@ -36,6 +38,27 @@ func (s *socket) isStopping() bool { return s.stopping.Load() }
 func (s *socket) close() {
 	s.cancelWaits()
 	s.closeUnlessDetached()
+}
+
+// abort is like close, and records why the broker disconnects the client.
+func (s *socket) abort(cause error) {
+	s.cause.CompareAndSwap(nil, &cause)
+	s.close()
+}
+
+// abortCause returns the error that was passed to abort, or nil.
+func (s *socket) abortCause() error {
+	if cause := s.cause.Load(); cause != nil {
+		return *cause
+	}
+	return nil
+}
+
+// abortAfterHoldTimeout starts the time limit for a connection that holds reserved memory.
+func (s *socket) abortAfterHoldTimeout() *time.Timer {
+	return time.AfterFunc(holdTimeout, func() {
+		s.abort(fmt.Errorf("a large request or response has held reserved memory for %v", holdTimeout))
+	})
 }
 
 // closeGracefully sends the TLS close_notify alert, if applicable, and closes the network connection. Only the reader

@@ -112,6 +112,18 @@ const (
 	Faulted  Act = "faulted"  // a fault rule has hit it
 )
 
+// UsesLegacy is the only act with an API version, such as "Produce v2". Kafka 4 has removed that version.
+const UsesLegacy Act = "uses_legacy"
+
+// Disconnected is an act with a listener. The broker has closed or refused a connection for the reason in Detail.
+const Disconnected Act = "disconnected"
+
+// The codes of Disconnected.
+const (
+	OtherFailure   = iota
+	InvalidRequest // the broker cannot decode a Kafka request, so a retry fails too
+)
+
 // How an advertised address differs from the one at which a client has arrived.
 const (
 	OtherAddress    = iota

@@ -127,6 +127,21 @@ func (c *Conn) Faulted(now time.Time) {
 	}
 }
 
+// UsesLegacy notes a request in a version that Kafka 4 has removed.
+func (c *Conn) UsesLegacy(apiVersion string, now time.Time) {
+	if c != nil {
+		c.does(event{act: doctor.UsesLegacy, name: apiVersion}, now)
+	}
+}
+
+// Disconnected notes that the broker closes the connection. The reason must not name a topic, group or transaction,
+// because its readers need no permission on them. code is one of the codes of doctor.Disconnected.
+func (c *Conn) Disconnected(code int16, reason string, now time.Time) {
+	if c != nil {
+		c.note(event{act: doctor.Disconnected, name: c.listener, code: code}, reason, now)
+	}
+}
+
 // Fetches reports whether it is time to call Reads again. Only a handler may call it.
 func (c *Conn) Fetches(now time.Time) bool {
 	if c == nil || now.Before(c.fetchDue) {

@@ -96,7 +96,7 @@ func hideSigns(r *doctor.Report, rights rpc.Rights, user string) {
 			return true
 		}
 		switch s.Act {
-		case doctor.Directed, doctor.Greeted, doctor.Lists, doctor.Arrives, doctor.Faulted:
+		case doctor.Directed, doctor.Greeted, doctor.Lists, doctor.Arrives, doctor.Faulted, doctor.UsesLegacy, doctor.Disconnected:
 			return false
 		case doctor.SeeksGroup:
 			return !rights.May(acl.Describe, acl.Group(s.Name))

@@ -1,5 +1,5 @@
-// Package sizedpool recycles byte buffers of varying sizes. It owns only the size classes, and does not limit memory:
-// callers account for a buffer with Capacity, and the garbage collector frees unused ones.
+// Package sizedpool recycles byte buffers of varying sizes. It owns the size classes, and does not depend on any memory
+// limit: callers account for a buffer with Capacity, and the garbage collector frees unused ones.
 package sizedpool
 
 import (
