@@ -79,17 +79,19 @@ func (s *scenario) commit(offset int64) error {
 
 // awaitCommit waits until the group has committed the offset after a record.
 func (s *scenario) awaitCommit(last record) error {
-	return s.await(func() error {
-		offsets, err := s.admin.FetchOffsets(s.ctx, s.group)
-		if err != nil {
-			return err
-		}
-		committed, found := offsets.Lookup(s.topic, last.partition)
-		if !found || committed.At != last.offset+1 {
-			return fmt.Errorf("the committed offset of partition %d is %+v, want %d", last.partition, committed, last.offset+1)
-		}
-		return nil
-	})
+	return s.await(func() error { return s.checkCommit(last) })
+}
+
+func (s *scenario) checkCommit(last record) error {
+	offsets, err := s.admin.FetchOffsets(s.ctx, s.group)
+	if err != nil {
+		return err
+	}
+	committed, found := offsets.Lookup(s.topic, last.partition)
+	if !found || committed.At != last.offset+1 {
+		return fmt.Errorf("the committed offset of partition %d is %+v, want %d", last.partition, committed, last.offset+1)
+	}
+	return nil
 }
 
 // assignments returns the sorted partitions of each member, provided that the group is stable.

@@ -78,6 +78,7 @@ func failover(s *scenario, o *outage) error {
 	if err := checkOnVictim(s); err != nil {
 		return err
 	}
+	w.supervised = true
 	reportWorking()
 	for !o.happened() {
 		if err := w.step(); err != nil {

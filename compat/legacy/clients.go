@@ -12,16 +12,17 @@ type client struct {
 	timestamps bool     // false for message format v0
 	mechanisms []string // the SASL mechanisms that it uses with SaslHandshake v0
 
-	sendsEmptyAsNull bool
-	stallsInFailover bool // its consumer may need a restart
-	linksLZ4Blocks   bool // Kafka rejects such a batch if it has more than one block
+	sendsEmptyAsNull  bool
+	stallsInFailover  bool // its consumer can stop fetching
+	crashesInFailover bool // its background threads can die
+	linksLZ4Blocks    bool // Kafka rejects such a batch if it has more than one block
 }
 
 var clients = []client{
 	{name: "java-0.9.0.1", codecs: []string{"gzip", "snappy", "lz4"}},
 	{name: "java-0.10.2.2", codecs: []string{"gzip", "snappy", "lz4"}, timestamps: true, mechanisms: []string{plain}},
 	{name: "kafka-node", codecs: []string{"gzip", "snappy"}, timestamps: true, stallsInFailover: true},
-	{name: "pykafka", codecs: []string{"gzip", "snappy", "lz4"}, linksLZ4Blocks: true},
+	{name: "pykafka", codecs: []string{"gzip", "snappy", "lz4"}, linksLZ4Blocks: true, crashesInFailover: true},
 	{name: "kafka-python", codecs: []string{"gzip", "snappy", "lz4"}, timestamps: true, mechanisms: []string{plain, scramSHA256}},
 	{name: "faust", codecs: []string{"gzip", "snappy", "lz4", "zstd"}, timestamps: true},
 	{name: "sarama", codecs: []string{"gzip", "snappy", "lz4"}, timestamps: true, mechanisms: []string{plain}},

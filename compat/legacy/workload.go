@@ -9,12 +9,15 @@ import (
 	"blumfeld/internal/lib/backoff"
 )
 
-const stallLimit = 15 * time.Second
+// stallLimit exceeds the session timeout, for which a restarted consumer waits. An unnecessary restart on a slow host
+// does not change the result, because the new consumer resumes at the committed offset.
+const stallLimit = 45 * time.Second
 
 // workload is an old producer and an old consumer on one partition, with the history of both.
 type workload struct {
 	*scenario
 	producer, consumer *driver
+	supervised         bool // restart the client after the failures that it is known for
 
 	attempts, batches int // sent, and acknowledged
 	lastError         error
@@ -33,23 +36,36 @@ func startWorkload(s *scenario) (w *workload, err error) {
 	return w, nil
 }
 
-// step produces one batch and collects the consumer's output. A rejected batch is not an error, and is not sent again.
+// step produces one batch and collects the consumer's output.
 func (w *workload) step() error {
 	if !backoff.Sleep(w.ctx, writeInterval) {
 		return errors.Join(w.ctx.Err(), w.lastError)
 	}
-	w.attempts++
-	acknowledged, err := w.producer.produce(numbered(fmt.Sprint("batch", w.attempts), 3))
-	switch {
-	case err == nil:
-		w.batches++
-		w.acknowledged = append(w.acknowledged, w.client.view(acknowledged)...)
-	case errors.Is(err, errRejected):
-		w.lastError = err
-	default:
-		return errors.Join(fmt.Errorf("the producer: %w", err), w.lastError)
+	if err := w.produce(); err != nil {
+		return fmt.Errorf("the producer: %w", err)
 	}
 	return w.collect()
+}
+
+// produce sends a new batch. A rejected batch is not an error, and is not sent again.
+func (w *workload) produce() error {
+	w.attempts++
+	acknowledged, err := w.producer.produce(numbered(fmt.Sprint("batch", w.attempts), 3))
+	if err == nil {
+		w.batches++
+		w.acknowledged = append(w.acknowledged, w.client.view(acknowledged)...)
+		return nil
+	}
+	w.lastError = err
+	if w.supervised && w.client.crashesInFailover {
+		w.producer.kill()
+		w.producer, err = w.startProducer("gzip")
+		return err
+	}
+	if errors.Is(err, errRejected) {
+		return nil
+	}
+	return err
 }
 
 func (w *workload) collect() error {
@@ -57,9 +73,25 @@ func (w *workload) collect() error {
 	for _, r := range records {
 		w.consumed[r] = true
 	}
+	if errors.Is(err, errExited) && w.supervised && w.client.crashesInFailover {
+		return w.restartConsumer()
+	}
 	if err != nil {
 		return fmt.Errorf("the consumer: %w", err)
 	}
+	return nil
+}
+
+func (w *workload) restartConsumer() error {
+	w.consumer.kill()
+	for r, err := w.consumer.next(); err == nil; r, err = w.consumer.next() {
+		w.consumed[r] = true
+	}
+	consumer, err := w.startConsumer("earliest")
+	if err != nil {
+		return err
+	}
+	w.consumer = consumer
 	return nil
 }
 
@@ -74,42 +106,31 @@ func (w *workload) verify() error {
 			return fmt.Errorf("the log does not contain the acknowledged record %v", r)
 		}
 	}
-	if w.client.stallsInFailover {
-		if err := w.restartIfStalled(log.records); err != nil {
-			return err
-		}
-	}
-	if err := w.await(func() error { return w.hasConsumed(log.records) }); err != nil {
+	if err := w.awaitConsumer(log.records); err != nil {
 		return err
 	}
 	if len(w.consumed) != len(log.records) {
 		return fmt.Errorf("the old client read %d distinct records, but the log has %d", len(w.consumed), len(log.records))
 	}
-	return w.awaitCommit(log.records[len(log.records)-1])
-}
-
-func (w *workload) hasConsumed(records []record) error {
-	if err := w.collect(); err != nil {
-		return err
-	}
-	if i := slices.IndexFunc(records, func(r record) bool { return !w.consumed[r] }); i >= 0 {
-		return fmt.Errorf("the old client has not read %v", records[i])
-	}
 	return nil
 }
 
-// restartIfStalled replaces a consumer that does not catch up within stallLimit. An unnecessary restart on a slow host
-// does not change the result, because the new consumer resumes at the committed offset.
-func (w *workload) restartIfStalled(records []record) (err error) {
-	for began := time.Now(); time.Since(began) < stallLimit; backoff.Sleep(w.ctx, writeInterval) {
-		if w.hasConsumed(records) == nil {
-			return nil
+// awaitConsumer waits until the consumer has read and committed all records.
+func (w *workload) awaitConsumer(records []record) error {
+	began := time.Now()
+	return w.await(func() error {
+		if w.client.stallsInFailover && time.Since(began) > stallLimit {
+			began = time.Now()
+			if err := w.restartConsumer(); err != nil {
+				return err
+			}
 		}
-	}
-	w.consumer.kill()
-	for r, err := w.consumer.next(); err == nil; r, err = w.consumer.next() {
-		w.consumed[r] = true
-	}
-	w.consumer, err = w.startConsumer("earliest")
-	return err
+		if err := w.collect(); err != nil {
+			return err
+		}
+		if i := slices.IndexFunc(records, func(r record) bool { return !w.consumed[r] }); i >= 0 {
+			return fmt.Errorf("the old client has not read %v", records[i])
+		}
+		return w.checkCommit(records[len(records)-1])
+	})
 }

@@ -1,5 +1,7 @@
 """The driver for pykafka, with its default broker_version of 0.9.0."""
 
+import queue
+
 import interface
 from interface import Record
 from pykafka import KafkaClient
@@ -16,10 +18,17 @@ def produce(addrs: str, topic: str, codec: str) -> None:
         delivery_reports=True,
     )
 
+    def next_error() -> Exception | None:
+        while True:
+            try:
+                return producer.get_delivery_report(timeout=1)[1]
+            except queue.Empty:
+                producer.start()  # raises the exception of a dead worker thread, which would never report
+
     def send(batch: list[Record]) -> list[int]:
         messages = [producer.produce(r.value, r.key) for r in batch]
-        reports = [producer.get_delivery_report() for _ in messages]
-        for _, error in reports:
+        errors = [next_error() for _ in messages]
+        for error in errors:
             if error is not None:
                 raise error
         return [message.offset for message in messages]
@@ -29,7 +38,7 @@ def produce(addrs: str, topic: str, codec: str) -> None:
 
 
 def consume(addrs: str, topic: str, group: str, reset: str) -> None:
-    client = KafkaClient(addrs)
+    client = KafkaClient(addrs, socket_timeout_ms=60000)  # JoinGroup can block for the session timeout of 30 s
     consumer = client.topics[topic].get_balanced_consumer(
         group.encode(),
         managed=True,  # the alternative coordinates through ZooKeeper
