@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"math"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -134,8 +135,8 @@ func (w *messageSetWriter) appendBatch(b Batch) error {
 	return nil
 }
 
-// The shares of the workspace. A record is held in the scanner, in inner and in the output, all of which grow by
-// reallocation.
+// The shares of the workspace. A record is held in the scanner and in the output, and its key also in inner. The last
+// two grow by reallocation.
 func (w *messageSetWriter) maxBlock() int  { return w.Workspace / 2 }
 func (w *messageSetWriter) maxRecord() int { return w.Workspace / 8 }
 
@@ -158,12 +159,12 @@ func (w *messageSetWriter) appendMessages(b Batch) error {
 		if r.Offset < w.From {
 			continue
 		}
-		size := keyAt(w.Magic) + len(r.Key) + 4 + len(r.Value)
-		if w.size()+size > w.MaxBytes && !w.mayOverflow() {
+		m := message{Record: r, magic: w.Magic, attributes: attributes}
+		if w.size()+m.size() > w.MaxBytes && !w.mayOverflow() {
 			w.full = true
 			return nil
 		}
-		w.out.p = message{Record: r, magic: w.Magic, attributes: attributes}.appendTo(w.out.p)
+		w.out.p = append(m.appendHead(w.out.p), m.Value...)
 		w.next = r.Offset + 1
 	}
 	return nil
@@ -175,7 +176,7 @@ func (w *messageSetWriter) appendWrapper(b Batch) error {
 	mayOverflow := w.mayOverflow()
 	start := len(w.out.p)
 	wrapper := message{magic: w.Magic, attributes: w.attributes(b) | byte(b.Codec())}
-	w.out.p = wrapper.appendTo(w.out.p) // a placeholder for the header
+	w.out.p = wrapper.appendHead(w.out.p) // a placeholder
 	valueAt := len(w.out.p)
 
 	last, err := w.compressMessages(b)
@@ -195,10 +196,8 @@ func (w *messageSetWriter) appendWrapper(b Batch) error {
 		at := lz4HeaderChecksumAt(value)
 		value[at] = byte(xxHash32(value[:at]) >> 8)
 	}
-	wrapper.Record = last
-	wrapper.appendTo(w.out.p[:start]) // overwrites the placeholder
-	binary.BigEndian.PutUint32(w.out.p[valueAt-4:], uint32(len(value)))
-	sealMessage(w.out.p[start:])
+	wrapper.Record = Record{Offset: last.Offset, Timestamp: last.Timestamp, Value: value}
+	wrapper.appendHead(w.out.p[:start]) // overwrites the placeholder
 	w.next = last.Offset + 1
 	return nil
 }
@@ -209,6 +208,7 @@ func (w *messageSetWriter) compressMessages(b Batch) (last Record, _ error) {
 	s := newScanner(b)
 	defer s.close()
 	s.record = min(s.record, w.maxRecord())
+	s.reserved = true
 	limitBlocks(s.src, uint64(w.maxBlock()))
 	out := newCompressor(Compression{Codec: b.Codec()}, &w.out)
 	defer out.release()
@@ -235,12 +235,8 @@ func (w *messageSetWriter) compressMessages(b Batch) (last Record, _ error) {
 		}
 		last.Offset, last.Timestamp = r.Offset, max(last.Timestamp, r.Timestamp)
 		r.Offset -= base
-		w.inner = message{Record: r, magic: w.Magic, attributes: attributes}.appendTo(w.inner)
-		if len(w.inner) >= flushBytes {
-			if _, err := out.Write(w.inner); err != nil {
-				return Record{}, err
-			}
-			w.inner = w.inner[:0]
+		if err := w.writeInner(out, message{Record: r, magic: w.Magic, attributes: attributes}); err != nil {
+			return Record{}, err
 		}
 	}
 
@@ -248,6 +244,22 @@ func (w *messageSetWriter) compressMessages(b Batch) (last Record, _ error) {
 		return Record{}, err
 	}
 	return last, out.Close()
+}
+
+// writeInner buffers small messages for the compressor, and passes a large value to it without a copy.
+func (w *messageSetWriter) writeInner(out compressor, m message) error {
+	w.inner = m.appendHead(w.inner)
+	if len(w.inner)+len(m.Value) < flushBytes {
+		w.inner = append(w.inner, m.Value...)
+		return nil
+	}
+
+	if _, err := out.Write(w.inner); err != nil {
+		return err
+	}
+	w.inner = w.inner[:0]
+	_, err := out.Write(m.Value)
+	return err
 }
 
 // attributes returns the attributes of the uncompressed messages of a batch.
@@ -258,33 +270,31 @@ func (w *messageSetWriter) attributes(b Batch) byte {
 	return 0
 }
 
-// appendTo appends the encoded message to dst.
-func (m message) appendTo(dst []byte) []byte {
+// appendHead appends the encoded message up to its value, which the caller must write next.
+func (m message) appendHead(dst []byte) []byte {
 	be := binary.BigEndian
 	start := len(dst)
 	dst = be.AppendUint64(dst, uint64(m.Offset))
-	dst = be.AppendUint64(dst, 0) // length and checksum
+	dst = be.AppendUint32(dst, uint32(m.size()-logOverhead))
+	dst = be.AppendUint32(dst, 0) // the checksum
 	dst = append(dst, m.magic, m.attributes)
 	if m.magic == 1 {
 		dst = be.AppendUint64(dst, uint64(m.Timestamp))
 	}
-	dst = appendMessageField(dst, m.Key)
-	dst = appendMessageField(dst, m.Value)
-	sealMessage(dst[start:])
+	dst = be.AppendUint32(dst, encodedLength(m.Key))
+	dst = append(dst, m.Key...)
+	dst = be.AppendUint32(dst, encodedLength(m.Value))
+
+	crc := crc32.ChecksumIEEE(dst[start+magicAt:])
+	be.PutUint32(dst[start+logOverhead:], crc32.Update(crc, crc32.IEEETable, m.Value))
 	return dst
 }
 
-func appendMessageField(dst, field []byte) []byte {
-	size := int32(len(field))
-	if field == nil {
-		size = -1
-	}
-	dst = binary.BigEndian.AppendUint32(dst, uint32(size))
-	return append(dst, field...)
-}
+func (m message) size() int { return keyAt(m.magic) + len(m.Key) + 4 + len(m.Value) }
 
-// sealMessage sets the length and checksum of an encoded message.
-func sealMessage(p []byte) {
-	binary.BigEndian.PutUint32(p[lengthAt:], uint32(len(p)-logOverhead))
-	binary.BigEndian.PutUint32(p[logOverhead:], crc32.ChecksumIEEE(p[magicAt:]))
+func encodedLength(field []byte) uint32 {
+	if field == nil {
+		return math.MaxUint32 // -1
+	}
+	return uint32(len(field))
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -190,6 +191,8 @@ type scanner struct {
 	limit  int64  // largest allowed total
 	record int    // size of the largest allowed record, if the records are compressed
 	spill  []byte // buffer for a record that spans several pieces
+	// reserved is set if memory for the largest allowed record is accounted for, so a record's length can be believed.
+	reserved bool
 }
 
 var scanners = sync.Pool{New: func() any { return new(scanner) }}
@@ -270,6 +273,9 @@ func (s *scanner) read(f *fields) error {
 	}
 	// The buffer grows with the bytes that arrive, because the length field may be wrong.
 	s.spill = s.spill[:0]
+	if s.reserved {
+		s.spill = slices.Grow(s.spill, n)
+	}
 	for len(s.spill) < n {
 		if len(s.unread) == 0 {
 			if err := s.fill(); err != nil {
