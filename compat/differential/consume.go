@@ -15,7 +15,7 @@ const lastMessageSetFetch = 3
 // brokers can end a response at different messages. The runner therefore continues to fetch each partition, and compares:
 //
 //	First     whether the first response has messages, only a partial message, or nothing
-//	Messages  the messages of all responses
+//	Messages  the records of all responses, without those below the consumer's position
 //	End       the high watermark, or the reason why the consumer made no more progress
 func (cl *client) consume(c *conn, req *kmsg.FetchRequest, got response) error {
 	for i, topic := range got.raw.(*kmsg.FetchResponse).Topics {
@@ -53,17 +53,18 @@ func (cl *client) consumePartition(c *conn, next *kmsg.FetchRequest, got kmsg.Fe
 	position := &next.Topics[0].Partitions[0].FetchOffset
 	for {
 		messages, _, err := readMessages(got.RecordBatches)
+		before := *position
 		for _, m := range messages {
-			all.add(m.fields(cl.symbols))
+			records, next := m.records(*position, cl.symbols)
+			all.children, *position = append(all.children, records...), next
 		}
 		if err != nil || len(messages) == 0 {
 			return []*field{first, all, leaf("End", content(got))}, nil
 		}
-		last := messages[len(messages)-1].offset
-		if last < *position {
+		if *position == before {
 			return []*field{first, all, leaf("End", "only earlier messages")}, nil
 		}
-		if *position = last + 1; *position >= got.HighWatermark {
+		if *position >= got.HighWatermark {
 			return []*field{first, all, leaf("End", "high watermark")}, nil
 		}
 		if err := c.send(next); err != nil {

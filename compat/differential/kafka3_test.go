@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -56,17 +57,16 @@ row newer-topic
 }
 
 func TestMessageSetFields(t *testing.T) {
-	const inner = `{Offset=9 Magic=1 Codec=none Flags=8 Timestamp=7 Key=null Value="v"}`
 	for _, c := range []struct {
 		set, want string
 		partial   bool
 	}{
-		{`messages(magic=0 n=2 key=k value=null damage=short)`, `{Offset=0 Magic=0 Codec=none Flags=0 Timestamp=-1 Key="k" Value=null}`, true},
-		{`wrap(codec=snappy offset=9 attributes=8 ts=7 messages())`,
-			`{Offset=9 Magic=1 Codec=snappy Flags=8 Timestamp=7 Key=null Framing=xerial Inner=[` + inner + `]}`, false},
-		{`wrap(codec=lz4 framing=old offset=9 attributes=8 ts=7 messages())`,
-			`{Offset=9 Magic=1 Codec=lz4 Flags=8 Timestamp=7 Key=null Framing=04224d1860401a Inner=[` + inner + `]}`, false},
-		{`wrap(messages(damage=crc))`, `{Offset=0 Magic=1 Codec=gzip Flags=0 Timestamp=1 Key=null Framing=gzip Invalid=checksum mismatch Inner=[]}`, false},
+		{`messages(magic=0 offset=9 n=2 key=k value=null damage=short)`, `[{Offset=9 Magic=0 Attributes=0 Timestamp=-1 Key="k" Value=null}]`, true},
+		{`wrap(codec=snappy offset=9 attributes=8 ts=7 messages(n=3))`,
+			`[{Offset=9 Magic=1 Attributes=8 Timestamp=7 Key=null Value="v" Wrapper=v1 snappy xerial WrapperMatches=true}]`, false},
+		{`wrap(codec=lz4 framing=old offset=9 ts=7 messages())`,
+			`[{Offset=9 Magic=1 Attributes=0 Timestamp=1 Key=null Value="v" Wrapper=v1 lz4 04224d1860401a WrapperMatches=false}]`, false},
+		{`wrap(messages(damage=crc))`, `[checksum mismatch]`, false},
 	} {
 		v, err := (&parser{c.set}).value()
 		if err != nil {
@@ -80,7 +80,8 @@ func TestMessageSetFields(t *testing.T) {
 		if err != nil || len(messages) != 1 || partial != c.partial {
 			t.Fatalf("%s: %d messages, partial %v, error %v; want 1 message, partial %v", c.set, len(messages), partial, err, c.partial)
 		}
-		if got := messages[0].fields(&symbols{}).String(); got != c.want {
+		records, _ := messages[0].records(9, &symbols{})
+		if got := fmt.Sprint(records); got != c.want {
 			t.Errorf("%s:\n got %s\nwant %s", c.set, got, c.want)
 		}
 	}

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
@@ -52,8 +54,11 @@ func readMessage(p []byte) (message, error) {
 func (m message) codec() batch.Codec { return batch.Codec(m.attributes & messageCodecMask) }
 
 // unwrap returns the messages in a wrapper as a client sees them: with absolute offsets, and with the wrapper's timestamp
-// type and, for LogAppendTime, its timestamp.
+// type and, for LogAppendTime, its timestamp. An uncompressed message contains only itself.
 func (m message) unwrap() (inner []message, framing string, err error) {
+	if m.codec() == batch.None {
+		return []message{m}, "", nil
+	}
 	content, framing, err := decompress(m.codec(), m.value)
 	if err != nil {
 		return nil, framing, err
@@ -79,29 +84,32 @@ func (m message) unwrap() (inner []message, framing string, err error) {
 	return inner, framing, nil
 }
 
-// fields converts a message to fields. A wrapper has its inner messages instead of its value, because two correct
-// compressors produce different bytes.
-func (m message) fields(s *symbols) *field {
-	o := &field{kind: objectField}
-	o.add(leaf("Offset", fmt.Sprint(m.offset)))
-	o.add(leaf("Magic", fmt.Sprint(m.magic)))
-	o.add(leaf("Codec", m.codec().String()))
-	o.add(leaf("Flags", fmt.Sprint(m.attributes&^messageCodecMask)))
-	o.add(leaf("Timestamp", s.time(m.timestamp)))
-	o.add(leaf("Key", bytesField("", m.key, s).text))
-	if m.codec() == batch.None {
-		o.add(leaf("Value", bytesField("", m.value, s).text))
-		return o
-	}
+// records converts the records that a consumer at offset `from` takes from a message to fields, and returns the consumer's
+// next offset. A record from a wrapper has the wrapper's codec and framing, but not its compressed bytes, which depend on the
+// compressor.
+func (m message) records(from int64, s *symbols) (all []*field, next int64) {
 	inner, framing, err := m.unwrap()
-	o.add(leaf("Framing", framing))
 	if err != nil {
-		o.add(leaf("Invalid", err.Error()))
+		return []*field{leaf("Invalid", err.Error())}, max(from, m.offset+1)
 	}
-	list := &field{kind: listField, name: "Inner"}
+	latest := slices.MaxFunc(inner, func(a, b message) int { return cmp.Compare(a.timestamp, b.timestamp) })
 	for _, one := range inner {
-		list.add(one.fields(s))
+		if one.offset < from {
+			continue
+		}
+		from = one.offset + 1
+		o := &field{kind: objectField}
+		o.add(leaf("Offset", fmt.Sprint(one.offset)))
+		o.add(leaf("Magic", fmt.Sprint(one.magic)))
+		o.add(leaf("Attributes", fmt.Sprint(one.attributes)))
+		o.add(leaf("Timestamp", s.time(one.timestamp)))
+		o.add(leaf("Key", bytesField("", one.key, s).text))
+		o.add(leaf("Value", bytesField("", one.value, s).text))
+		if m.codec() != batch.None {
+			o.add(leaf("Wrapper", fmt.Sprintf("v%d %s %s", m.magic, m.codec(), framing)))
+			o.add(leaf("WrapperMatches", fmt.Sprint(m.timestamp == latest.timestamp && m.offset == inner[len(inner)-1].offset)))
+		}
+		all = append(all, o)
 	}
-	o.add(list)
-	return o
+	return all, from
 }
