@@ -16,11 +16,16 @@ import (
 
 // newKafka prepares Apache Kafka. It formats the storage, so that the measured starts do not include this work.
 func newKafka(ctx context.Context, work, launcher string) (*broker, error) {
+	return newKafkaRelease(ctx, work, launcher, "")
+}
+
+// newKafkaRelease is like newKafka for a release such as 3.9. An empty release selects the newest.
+func newKafkaRelease(ctx context.Context, work, launcher, release string) (*broker, error) {
 	port, err := process.FreePort()
 	if err != nil {
 		return nil, err
 	}
-	n := kafkaNode{launcher: launcher, state: filepath.Join(work, "kafka"), port: port, properties: []string{deletionDelay}}
+	n := kafkaNode{launcher: launcher, release: release, state: filepath.Join(work, "kafka"), port: port, properties: []string{deletionDelay}}
 	if _, err := n.command(ctx, "install"); err != nil {
 		return nil, err
 	}
@@ -31,6 +36,7 @@ func newKafka(ctx context.Context, work, launcher string) (*broker, error) {
 // kafkaNode is an Apache Kafka that the launcher (compat/kafka/kafka) starts.
 type kafkaNode struct {
 	launcher   string
+	release    string // empty for the newest
 	state      string // directory with the data of all nodes
 	port       int
 	cluster    string // ports of all nodes of its cluster, or empty
@@ -42,7 +48,7 @@ func (n kafkaNode) at() string { return strconv.Itoa(n.port) }
 // command runs a command of the launcher and returns its output.
 func (n kafkaNode) command(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, n.launcher, args...)
-	cmd.Env = append(cmd.Environ(), "KAFKA_STATE="+n.state, "KAFKA_CLUSTER="+n.cluster)
+	cmd.Env = append(cmd.Environ(), "KAFKA_STATE="+n.state, "KAFKA_CLUSTER="+n.cluster, "KAFKA_RELEASE="+n.release)
 	cmd.WaitDelay = 5 * time.Second // the started broker may keep the output open
 	out, err := cmd.CombinedOutput()
 	if err != nil {

@@ -5,6 +5,8 @@
 // Each row is one load (rows.go). It runs on both brokers in turn until the interval of their ratio excludes 1 (interval.go), or its time is over.
 // A row that measures CPU time also runs on the bare loop (bare.go).
 //
+// With -old-consumers it only compares down-conversion with Kafka 3.9 (old_consumers.go), and prints the table.
+//
 // All figures go into the .csv file beside -report, and the chart into the .svg file. In the two pages, only the text between two markers changes
 // (section.go). The files are written after each row, so -rows can finish an interrupted run. They never mix machines or commits.
 //
@@ -42,6 +44,7 @@ type options struct {
 	render          bool
 	binary, against string
 	alone           bool
+	oldConsumers    bool
 }
 
 func main() {
@@ -65,6 +68,7 @@ func main() {
 	flag.StringVar(&o.report, "report", "", "write the tables between the markers of this file, usually docs/reference/performance.md, and beside it the figures (.csv) and the chart (.svg)")
 	flag.StringVar(&o.readme, "readme", "", "write the headlines between the markers of this file, usually README.md")
 	flag.BoolVar(&o.render, "render", false, "measure nothing: draw the tables and the chart again from the CSV file of -report")
+	flag.BoolVar(&o.oldConsumers, "old-consumers", false, "instead of the rows, print the CPU time of down-conversion relative to Apache Kafka 3.9")
 	flag.Parse()
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -79,6 +83,9 @@ func run(ctx context.Context, o options) error {
 	began := time.Now()
 	ctx, cancel := context.WithTimeoutCause(ctx, o.within, fmt.Errorf("the time limit of %v is over", o.within))
 	defer cancel()
+	if o.oldConsumers {
+		return compareOldConsumers(ctx, o)
+	}
 	all := rows()
 	chosen, err := choose(all, o.rows)
 	if err != nil {
