@@ -22,6 +22,9 @@ final class Fixtures {
         "kafka.api.SslAdminIntegrationTest$TestPrincipalBuilder", SERVER + "RULE:^O=A .*,CN=client$/client/" + NOBODY);
 
     static void translate(Properties properties) {
+        if (Worker.testClass.contains("ApiVersions")) { // these tests expect Kafka 4's oldest version of each API
+            properties.put("blumfeld.legacy.clients.enable", "false");
+        }
         String rules = MAPPING_RULES.get(properties.getProperty(Settings.BUILDER, ""));
         if (rules != null) {
             properties.remove(Settings.BUILDER);

@@ -34,6 +34,8 @@ public final class Worker implements TestExecutionListener {
     private static final PrintStream OUT = System.out;
     /** Without the patched classes, the tests start Apache Kafka, and nothing counts its nodes. */
     private static final boolean PATCHED = System.getProperty("blumfeld.binary") != null;
+    /** The name of the class whose tests are running. */
+    static volatile String testClass = "";
 
     private TestPlan plan;
     private long callsAtStart;
@@ -47,6 +49,7 @@ public final class Worker implements TestExecutionListener {
         for (String line; (line = in.readLine()) != null; ) {
             List<String> words = List.of(line.split(" "));
             Class<?> type = Class.forName(words.get(0), false, Worker.class.getClassLoader());
+            testClass = type.getName();
             List<DiscoverySelector> methods = new ArrayList<>();
             for (Method method : ReflectionSupport.findMethods(type, m -> words.contains(m.getName()), HierarchyTraversalMode.TOP_DOWN)) {
                 methods.add(DiscoverySelectors.selectMethod(type, method));
