@@ -118,6 +118,7 @@ lint: ## run gofmt, go vet and staticcheck, lint non-exempt files in other langu
 	integration/lint/staticcheck -tags synctests,long ./...
 	integration/lint/staticcheck -tags long,system,history,helm ./...
 	cd compat/go && go vet ./... && ../../integration/lint/staticcheck ./... # a separate module
+	cd compat/legacy/drivers/sarama && go vet ./... && ../../../../integration/lint/staticcheck ./... # likewise
 	@integration/lint/run
 	@deploy/monitoring/check
 

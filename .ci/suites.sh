@@ -25,6 +25,7 @@ download() {
 download_tools() {
   download go mod download
   download go -C compat/go mod download
+  download go -C compat/legacy/drivers/sarama mod download
   download integration/lint/staticcheck -version
   download integration/lint/run
   download deploy/monitoring/check install

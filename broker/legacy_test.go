@@ -15,7 +15,7 @@ import (
 	"blumfeld/internal/lib/heaptest"
 )
 
-// Old consumers that do not read their responses must not exhaust the heap, nor block current consumers.
+// Old consumers that do not read their responses must not exhaust the heap, nor delay other consumers.
 func TestStalledOldConsumersStayWithinTheMemoryLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const consumers, limit = 200, 128 << 20
@@ -29,28 +29,24 @@ func TestStalledOldConsumersStayWithinTheMemoryLimit(t *testing.T) {
 		old.Version = 3
 
 		before := heaptest.Live()
-		var stalled []*client
 		for range consumers {
-			c := r.dial()
-			c.Send(old)
-			stalled = append(stalled, c)
+			r.dial().Send(old)
 		}
 		synctest.Wait()
 		if grown := heaptest.Live() - before; grown > limit/2 {
 			t.Errorf("the heap has grown by %d MiB", grown>>20)
 		}
-		ask[*kmsg.FetchResponse](current, rawclient.Fetch("t", 0, 0, 1, time.Second))
+		start := time.Now()
+		healthy := r.dial()
+		fetched := func() int { return len(ask[*kmsg.FetchResponse](healthy, old).Topics[0].Partitions[0].RecordBatches) }
+		if size, waited := fetched(), time.Since(start); size == 0 || waited > time.Second {
+			t.Errorf("another old consumer got %d bytes after %v", size, waited)
+		}
 
-		// The first consumers are disconnected for holding their memory. The others free it by leaving.
+		// The consumers that hold memory are disconnected, and responses have their full size again.
 		wait.Pass(3 * time.Minute)
-		if !strings.Contains(r.logs.String(), "has held reserved memory") {
-			t.Errorf("no consumer was disconnected:\n%s", r.logs)
-		}
-		for _, c := range stalled {
-			c.Conn.Close()
-		}
-		if got := ask[*kmsg.FetchResponse](r.dial(), old).Topics[0].Partitions[0]; len(got.RecordBatches) < 1<<20 {
-			t.Errorf("the last consumer got %d bytes and error %d", len(got.RecordBatches), got.ErrorCode)
+		if size := fetched(); size < 1<<20 || !strings.Contains(r.logs.String(), "has held reserved memory") {
+			t.Errorf("a response has %d bytes, and the log is:\n%s", size, r.logs)
 		}
 	})
 }

@@ -35,10 +35,8 @@ type Request struct {
 	// Reserve blocks until it has reserved size more bytes of memory for the response. The connection frees them after
 	// writing the response, and closes if Reserve fails. If Reserve is nil, there is no limit. See responseBudget.
 	Reserve func(size int) error
-	// Resize replaces the response's reservation with one of size bytes. Unlike Reserve, it lets other connections
-	// build large responses concurrently, so a request must not call Reserve afterwards. Only Reply.Wait may use it. If
-	// Resize is nil, there is no limit.
-	Resize func(size int) error
+	// Conversion limits the memory for down-conversion. Only Reply.Wait may use it. If it is nil, there is no limit.
+	Conversion ConversionMemory
 
 	quotaUsage *quotaUsage    // nil if no client quotas apply
 	faults     *requestFaults // nil if no fault rule can match

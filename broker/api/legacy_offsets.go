@@ -13,12 +13,21 @@ import (
 // ListOffsets version 0 predates the time index. For each partition it returns up to MaxNumOffsets segment boundaries
 // in descending order, starting with the newest one that is not after the timestamp.
 //
-// Deviations: the time of a segment is its largest timestamp, not the modification time of its file, which differs
-// between replicas. All records in tiered storage count as part of the first segment, whereas Kafka omits them.
+// Deviations: the time of a segment is its largest timestamp, if it has one. Kafka always uses the modification time,
+// which differs between replicas. All records in tiered storage count as part of the first segment, whereas Kafka omits
+// them. A request can list the segments of a partition only once, which bounds its cost.
+
+// segmentLister serves one request.
+type segmentLister struct {
+	d      *Deps
+	in     *kmsg.ListOffsetsRequest
+	listed map[*replica.Partition]bool
+}
 
 func listSegmentOffsets(d *Deps, r *Request, in *kmsg.ListOffsetsRequest) Reply {
 	out := in.ResponseKind().(*kmsg.ListOffsetsResponse)
 	budget := d.responseBudget(r)
+	lister := segmentLister{d: d, in: in, listed: make(map[*replica.Partition]bool)}
 	for _, t := range in.Topics {
 		denied := r.Check(acl.Describe, acl.Topic(t.Topic))
 		topic := kmsg.NewListOffsetsResponseTopic()
@@ -28,7 +37,7 @@ func listSegmentOffsets(d *Deps, r *Request, in *kmsg.ListOffsetsRequest) Reply 
 			p.Partition = req.Partition
 			err := denied
 			if err == nil {
-				p.OldStyleOffsets, err = segmentOffsets(d, in, t.Topic, req)
+				p.OldStyleOffsets, err = lister.offsets(t.Topic, req)
 			}
 			p.ErrorCode = legacyCode(err)
 			if err := budget.take(len(p.OldStyleOffsets) * listEntrySize); err != nil {
@@ -41,17 +50,15 @@ func listSegmentOffsets(d *Deps, r *Request, in *kmsg.ListOffsetsRequest) Reply 
 	return respond(out)
 }
 
-// segmentOffsets returns the offsets for one partition.
-func segmentOffsets(
-	d *Deps, in *kmsg.ListOffsetsRequest, topic string, req kmsg.ListOffsetsRequestTopicPartition,
-) ([]int64, error) {
+// offsets returns the result for one partition.
+func (l segmentLister) offsets(topic string, req kmsg.ListOffsetsRequestTopicPartition) ([]int64, error) {
 	if req.Timestamp < earliestTimestamp {
 		return nil, kerr.UnsupportedVersion
 	}
 
 	var offsets []int64
-	err := withListedReplica(d, in, topic, req, func(p *replica.Partition, _ int32) (err error) {
-		offsets, err = boundariesOf(p, visibleEnd(p, in), req, d.Now().UnixMilli())
+	err := withListedReplica(l.d, l.in, topic, req, func(p *replica.Partition, _ int32) (err error) {
+		offsets, err = l.boundaries(p, req)
 		return err
 	})
 	switch {
@@ -63,16 +70,15 @@ func segmentOffsets(
 	return slices.Clone(offsets[:min(len(offsets), int(req.MaxNumOffsets))]), nil
 }
 
-// boundariesOf returns the segment boundaries that match the request, in descending order.
-func boundariesOf(
-	p *replica.Partition, v visibleRange, req kmsg.ListOffsetsRequestTopicPartition, nowMs int64,
-) ([]int64, error) {
+// boundaries returns the segment boundaries that match the request, in descending order.
+func (l segmentLister) boundaries(p *replica.Partition, req kmsg.ListOffsetsRequestTopicPartition) ([]int64, error) {
 	start := p.Offsets().LogStart
 	if req.Timestamp == earliestTimestamp {
 		return []int64{start}, nil
 	}
 
-	includesEnd := req.Timestamp == latestTimestamp || req.Timestamp >= nowMs
+	v := visibleEnd(p, l.in)
+	includesEnd := req.Timestamp == latestTimestamp || req.Timestamp >= l.d.Now().UnixMilli()
 	if includesEnd && v.uncertain {
 		return nil, kerr.OffsetNotAvailable
 	}
@@ -80,6 +86,10 @@ func boundariesOf(
 		return []int64{v.end}, nil // the usual request, which need not load an idle log
 	}
 
+	if l.listed[p] {
+		return nil, kerr.InvalidRequest
+	}
+	l.listed[p] = true
 	segments, err := p.Log().Extents()
 	if err != nil {
 		return nil, err

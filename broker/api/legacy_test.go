@@ -1,7 +1,6 @@
 package api
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -154,12 +153,12 @@ func TestLegacyFetchWaitsAfterAMarker(t *testing.T) {
 		equal(t, "messages", f.messageOffsets(f.fetchReply(t.Context(), req)), [][]int64{nil})
 		equal(t, "wait", time.Since(start), 500*time.Millisecond)
 
-		r, reserved := f.request(req), 0
-		r.Resize = func(size int) error { reserved = size; return nil }
+		r, memory := f.request(req), new(countedMemory)
+		r.Conversion = memory
 		reply := make(chan Reply)
 		go func() { reply <- f.table.Lookup(r.Key).Handle(t.Context(), f.Deps, r).Wait(t.Context()) }()
 		synctest.Wait()
-		equal(t, "memory reserved while waiting", reserved, 0)
+		equal(t, "memory reserved while waiting", memory.working+memory.held, 0)
 		f.append("t", 0, 2)
 		equal(t, "messages", f.messageOffsets(<-reply), [][]int64{{2}})
 	})
@@ -234,29 +233,81 @@ func TestLegacyFetchReservesItsMemory(t *testing.T) {
 
 			req := fetchOf(topic, [16]byte{}, 3, 0)
 			req.Topics[0].Partitions[0].PartitionMaxBytes = 1000
-			r, total, last := f.request(req), 0, 0
-			r.Resize = func(size int) error {
-				total += max(size-last, 0)
-				last = size
-				return nil
-			}
+			r, memory := f.request(req), &countedMemory{exhausted: codec == batch.LZ4}
+			r.Conversion = memory
 			wait := f.table.Lookup(r.Key).Handle(t.Context(), f.Deps, r).Wait
 			var reply Reply
 			allocated := heaptest.Allocated(func() { reply = wait(t.Context()) })
 
 			size := reply.Records[0][0].Len()
-			if int(allocated) > total || last < size || last > 2*size+8192 {
-				t.Errorf("%s: allocated %d bytes and reserved %d; holds %d for a result of %d", topic, allocated, total, last, size)
+			heldEnough := memory.held >= size || size <= smallResult
+			if int(allocated) > memory.total || !heldEnough || memory.held > 2*size || memory.working != 0 {
+				t.Errorf("%s: allocated %d bytes for a result of %d, with reservations %+v", topic, allocated, size, memory)
 			}
 			equal(t, topic, f.messageOffsets(reply), [][]int64{{0}})
 		}
 	}
+}
 
-	r := f.request(fetchOf("gzip-small", [16]byte{}, 3, 0))
-	r.Resize = func(int) error { return errResponseTooLarge }
-	if reply := f.table.Lookup(r.Key).Handle(t.Context(), f.Deps, r).Wait(t.Context()); !errors.Is(reply.Hangup, errResponseTooLarge) {
-		t.Errorf("without memory, the reply is %+v", reply)
+// countedMemory is a ConversionMemory that grants every reservation. If it is exhausted, it does so only after a wait.
+type countedMemory struct {
+	exhausted            bool
+	working, held, total int
+	passes               int
+}
+
+func (m *countedMemory) Work(size int) (func(), error) {
+	m.working += size
+	m.total += size
+	m.passes++
+	return func() { m.working -= size }, nil
+}
+
+func (m *countedMemory) Hold(size int) error {
+	m.total += max(size-m.held, 0)
+	m.held = size
+	return nil
+}
+
+func (m *countedMemory) TryHold(size int) bool {
+	return size <= m.held || (!m.exhausted && m.Hold(size) == nil)
+}
+
+// Each partition has a marker before an oversized batch.
+func TestLegacyFetchSkipsMarkersOfAllPartitionsAtOnce(t *testing.T) {
+	const partitions = 20
+	f := newFixture(t)
+	f.topic("t", partitions)
+	req := fetchOf("t", [16]byte{}, 2, 0)
+	req.Topics[0].Partitions = nil
+	var want [][]int64
+	for i := range int32(partitions) {
+		f.appendMarkers("t", i, 1)
+		f.appendBatch("t", i, batch.NewBuilder().Add(batch.Record{Timestamp: 1, Value: make([]byte, 2000)}))
+		p := fetchPart(i, 0)
+		p.PartitionMaxBytes = 1000
+		req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
+		want = append(want, []int64{1})
 	}
+
+	r, memory := f.request(req), new(countedMemory)
+	r.Conversion = memory
+	reply := f.table.Lookup(r.Key).Handle(t.Context(), f.Deps, r).Wait(t.Context())
+	equal(t, "messages", f.messageOffsets(reply), want)
+	equal(t, "passes", memory.passes, 2)
+}
+
+// A client rotates only partitions that returned records, so one that ends in a marker stays first.
+func TestLegacyFetchReturnsOversizedBatchAfterAMarker(t *testing.T) {
+	f := newFixture(t)
+	f.topic("t", 3)
+	f.appendMarkers("t", 0, 1)
+	f.appendBatch("t", 1, batch.NewBuilder().Add(batch.Record{Timestamp: 1, Value: make([]byte, 5000)}))
+	f.append("t", 2, 1)
+	req := fetchOf("t", [16]byte{}, firstMaxBytesFetch, 0)
+	req.Topics[0].Partitions = append(req.Topics[0].Partitions, fetchPart(1, 0), fetchPart(2, 0))
+	req.Topics[0].Partitions[1].PartitionMaxBytes = 1000
+	equal(t, "messages", f.messageOffsets(f.fetchReply(t.Context(), req)), [][]int64{nil, {0}, {0}})
 }
 
 func TestListOffsetsVersion0(t *testing.T) {
@@ -294,4 +345,11 @@ func TestListOffsetsVersion0(t *testing.T) {
 		got := ask[*kmsg.ListOffsetsResponse](f, req).Topics[0].Partitions[0]
 		equal(t, fmt.Sprintf("%+v", c), fmt.Sprintf("e%d %v", got.ErrorCode, got.OldStyleOffsets), c.want)
 	}
+
+	twice := kmsg.ListOffsetsRequestTopicPartition{Timestamp: latestTimestamp, MaxNumOffsets: 2}
+	got := ask[*kmsg.ListOffsetsResponse](f, &kmsg.ListOffsetsRequest{
+		ReplicaID: consumerReplica,
+		Topics:    []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{twice, twice}}},
+	}).Topics[0].Partitions
+	equal(t, "errors for a repeated listing", []int16{got[0].ErrorCode, got[1].ErrorCode}, []int16{0, kerr.InvalidRequest.Code})
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// This file has the rules that let configurations for Kafka 3.9 work. Whatever Kafka 3.9 accepts is always accepted;
+// This file has the rules that let configurations for Kafka 3.9 work. Its safe values are always accepted;
 // blumfeld.kafka.defaults selects only defaults, and which keys DescribeConfigs lists.
 
 // kafka3Def is how a key differs between Kafka 3.9 and Kafka 4.

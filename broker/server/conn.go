@@ -24,6 +24,8 @@ const apiVersionsKey = 18
 // errStopping means that the broker ended the connection on purpose. It is not logged as a connection failure.
 var errStopping = errors.New("the broker is stopping")
 
+var errPanic = errors.New("panic while handling a request")
+
 // conn is a client connection.
 //
 // The goal is to serve the common request without a goroutine switch or a copy. One goroutine, the reader, runs serve:
@@ -146,7 +148,7 @@ func (c *conn) serve(ctx, waitCtx context.Context) {
 	c.reader.discard()
 	c.socket.closeGracefully()
 
-	if failed {
+	if failed && !errors.Is(err, errEvicted) { // the connTable logs evictions
 		c.logger.Warn("connection closed", "listener", c.origin.listener, "err", err)
 	}
 }
@@ -342,7 +344,7 @@ func (c *conn) complete(waitCtx context.Context, p pendingResponse) (err error) 
 	defer c.recoverPanic(&err)
 	if p.reply.Wait != nil {
 		p.request.Reserve = c.writer.waitReserve
-		p.request.Resize = c.writer.waitResize
+		p.request.Conversion = &c.writer.conversion
 		p.reply = c.execute(p.request, func() api.Reply { return p.reply.Wait(waitCtx) })
 	}
 	return c.writer.respond(p)
@@ -378,6 +380,6 @@ func (c *conn) execute(r *api.Request, run func() api.Reply) api.Reply {
 func (c *conn) recoverPanic(err *error) {
 	if p := recover(); p != nil {
 		c.logger.Error("panic while handling a request", "panic", p, "stack", string(debug.Stack()))
-		*err = fmt.Errorf("panic while handling a request: %v", p)
+		*err = fmt.Errorf("%w: %v", errPanic, p)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"blumfeld/internal/doctor"
 	"blumfeld/internal/doctor/evidence"
 	"blumfeld/protocol"
+	"blumfeld/security/sasl"
 )
 
 // clientInfo is what the broker has observed about the application behind a connection.
@@ -80,7 +81,7 @@ func rejectedHeader(err error) (protocol.Header, bool) {
 	return protocol.Header{}, false
 }
 
-// disconnectReason describes a cause without naming a topic, group or transaction.
+// disconnectReason describes a cause without naming a user, topic, group or transaction.
 func (c *conn) disconnectReason(cause error) string {
 	if e, ok := errors.AsType[*protocol.UnsupportedVersionError](cause); ok {
 		a := c.server.index.Lookup(e.Key)
@@ -89,8 +90,12 @@ func (c *conn) disconnectReason(cause error) string {
 				apiVersionName(e.Key, e.Version), config.LegacyClientsEnable.Name())
 		}
 	}
-	// The errors of handlers can contain names. Those of the handshake cannot.
-	if e, ok := errors.AsType[*kerr.Error](cause); ok && c.traffic.hasRequests() {
+	for _, summary := range []error{sasl.ErrFailed, errPanic} {
+		if errors.Is(cause, summary) {
+			return summary.Error()
+		}
+	}
+	if e, ok := errors.AsType[*kerr.Error](cause); ok {
 		return fmt.Sprintf("a request failed with %s, and there is no response that could report it", e.Message)
 	}
 	return cause.Error()

@@ -42,10 +42,12 @@ const (
 //  2. Handling: a request that decodes to more than maxUnreservedBytes reserves from handling, until its response is
 //     encoded (conn.reserveHandling).
 //  3. Responding: a handler reserves from responses as a large response grows, until the response is written
-//     (responseMemory.grow). A fetch that converts records to an old format reserves in one step instead
-//     (responseMemory.resize).
+//     (responseMemory.grow).
 //
-// Lock order: large or small, then handling, then building, then responses.
+// A fetch from an old consumer also reserves from converting and converted (conversionMemory). These budgets are
+// separate, so that old consumers never delay other clients.
+//
+// Lock order: large or small, then handling, then converted, then converting, then building, then responses.
 //
 // Invariants:
 //
@@ -56,7 +58,7 @@ const (
 //   - A client cannot hold a reservation indefinitely. Its connection is closed after the stall timeout in stage 1, and
 //     after holdTimeout in stages 2 and 3.
 type requestMemory struct {
-	// large is half of the limit, for frames larger than maxPooledSize.
+	// large is three eighths of the limit, for frames larger than maxPooledSize.
 	large budget
 	// small is a quarter, for the other frames, so that they do not queue behind large ones.
 	small budget
@@ -66,6 +68,10 @@ type requestMemory struct {
 	building budget
 	// responses is an eighth, for responses that are much larger than their requests.
 	responses budget
+	// converting is a sixteenth, for down-conversions in progress.
+	converting budget
+	// converted is a sixteenth, for their results.
+	converted budget
 
 	reclaimer reclaimer
 }
@@ -75,12 +81,14 @@ func newRequestMemory(limit int64) requestMemory {
 		return requestMemory{reclaimer: newReclaimer()}
 	}
 	return requestMemory{
-		large:     newBudget(limit / 2),
-		small:     newBudget(limit / 4),
-		handling:  newBudget(limit / 8),
-		building:  newBudget(1),
-		responses: newBudget(limit / 8),
-		reclaimer: newReclaimer(),
+		large:      newBudget(limit / 8 * 3),
+		small:      newBudget(limit / 4),
+		handling:   newBudget(limit / 8),
+		building:   newBudget(1),
+		responses:  newBudget(limit / 8),
+		converting: newBudget(limit / 16),
+		converted:  newBudget(limit / 16),
+		reclaimer:  newReclaimer(),
 	}
 }
 

@@ -11,10 +11,10 @@ type responseMemory struct {
 	memory *requestMemory
 	socket *socket
 
-	size    int64       // reserved bytes
-	unlock  func()      // releases requestMemory.building; nil unless this connection holds it
-	timeout *time.Timer // closes the connection if the client does not read the response in time
-	garbage bool        // the response was built with grow, and so leaves much garbage on the heap
+	size      int64       // bytes reserved from requestMemory.responses
+	converted int64       // bytes reserved from requestMemory.converted; see conversionMemory
+	unlock    func()      // releases requestMemory.building; nil unless this connection holds it
+	timeout   *time.Timer // closes the connection if the client does not read the response in time
 }
 
 // grow reserves size more bytes for the response being built. A response that exceeds the whole responses budget waits
@@ -40,37 +40,14 @@ func (r *responseMemory) grow(waitCtx context.Context, size int) error {
 	return nil
 }
 
-// resize replaces the reservation with one of size bytes, capped at the responses budget. To enlarge it, resize first
-// releases it and then waits for the whole amount, so it needs no exclusive access to building.
-func (r *responseMemory) resize(waitCtx context.Context, size int) error {
-	responses := &r.memory.responses
-	if responses.unlimited() {
-		return nil
-	}
-	n := min(int64(size), responses.size)
-	if n <= r.size {
-		responses.free.Release(r.size - n)
-		r.size = n
-		return nil
-	}
-
-	responses.free.Release(r.size)
-	r.size = 0
-	if err := responses.acquire(waitCtx, n); err != nil {
-		return err
-	}
-	r.size = n
-	return nil
-}
-
 // finishBuilding lets the next large response be built, and gives the client holdTimeout to read this one.
 func (r *responseMemory) finishBuilding() {
 	if r.unlock != nil {
 		r.unlock()
 		r.unlock = nil
-		r.garbage = true
 	}
-	if r.size > 0 && r.timeout == nil {
+	holdsMemory := r.size > 0 || r.converted > 0
+	if holdsMemory && r.timeout == nil {
 		r.timeout = r.socket.abortAfterHoldTimeout()
 	}
 }
@@ -84,10 +61,11 @@ func (r *responseMemory) release() {
 	r.timeout.Stop()
 	r.timeout = nil
 
-	r.memory.responses.free.Release(r.size)
-	r.size = 0
-	if r.garbage {
-		r.garbage = false
+	r.memory.converted.free.Release(r.converted)
+	r.converted = 0
+	if r.size > 0 {
+		r.memory.responses.free.Release(r.size)
+		r.size = 0
 		r.memory.reclaimer.request()
 	}
 }

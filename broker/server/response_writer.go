@@ -43,8 +43,9 @@ type responseWriter struct {
 	out      output
 	reserved responseMemory
 
-	// The values of api.Request.Reserve for a handler and for Reply.Wait, and of Resize; see bindReserveFuncs.
-	handlerReserve, waitReserve, waitResize func(size int) error
+	// The values of api.Request.Reserve for a handler and for Reply.Wait, and of Conversion; see bindReserveFuncs.
+	handlerReserve, waitReserve func(size int) error
+	conversion                  conversionMemory
 
 	// unreserved is the decoded size of the requests that have neither a reservation nor an encoded response.
 	unreserved atomic.Int64
@@ -68,7 +69,7 @@ type pendingResponse struct {
 func (w *responseWriter) bindReserveFuncs(waitCtx context.Context) {
 	w.handlerReserve = func(size int) error { return w.reserveFromHandler(waitCtx, size) }
 	w.waitReserve = func(size int) error { return w.reserved.grow(waitCtx, size) }
-	w.waitResize = func(size int) error { return w.reserved.resize(waitCtx, size) }
+	w.conversion = conversionMemory{waitCtx: waitCtx, response: &w.reserved}
 }
 
 // setEncrypted records whether the stream uses TLS. It must be called before the first response.

@@ -146,7 +146,11 @@ func (limit lineLimit) appendBytes(dst []byte, field string, v reflect.Value) []
 	b := v.Bytes()
 	dst = append(dst, `{"bytes":`...)
 	dst = strconv.AppendInt(dst, int64(len(b)), 10)
-	if field == "Records" || field == "RecordBatches" {
+	hasRecords := field == "Records" || field == "RecordBatches"
+	if hasRecords && batch.IsMessageSet(b) {
+		dst = append(dst, `,"message_set":true`...)
+	}
+	if hasRecords {
 		dst = append(dst, `,"batches":[`...)
 		for n := 0; n < maxTracedElements && len(dst) <= int(limit); n++ {
 			h, rest, err := batch.Next(b)

@@ -112,10 +112,10 @@ const (
 	Faulted  Act = "faulted"  // a fault rule has hit it
 )
 
-// UsesLegacy is the only act with an API version, such as "Produce v2". Kafka 4 has removed that version.
+// UsesLegacy is a request in a version that Kafka 4 has removed. Name is the version, such as "Produce v2".
 const UsesLegacy Act = "uses_legacy"
 
-// Disconnected is an act with a listener. The broker has closed or refused a connection for the reason in Detail.
+// Disconnected is a connection that the broker has closed or refused. Name is the listener, and Detail the reason.
 const Disconnected Act = "disconnected"
 
 // The codes of Disconnected.

@@ -8,7 +8,7 @@ import (
 
 // Readers copy the file names and Maven coordinates of the test packages from these guides.
 func TestManualUsesCurrentVersion(t *testing.T) {
-	packageVersion := regexp.MustCompile(`blumfeld-\w+(?:-|</artifactId>\s*<version>)(\d+\.\d+\.\d+)`)
+	packageVersion := regexp.MustCompile(`blumfeld-\w+(?:-|:|</artifactId>\s*<version>)(\d+\.\d+\.\d+)`)
 	for _, page := range []string{"../../docs/guides/spring.md", "../../docs/guides/testing.md"} {
 		text, err := os.ReadFile(page)
 		if err != nil {

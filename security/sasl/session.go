@@ -178,9 +178,12 @@ func (s *Session) Interrupt(request string) *kerr.Error {
 	return s.fail(kerr.IllegalSaslState, fmt.Errorf("unexpected %s request during authentication", request))
 }
 
+// ErrFailed is wrapped by the error of a failed session.
+var ErrFailed = errors.New("SASL authentication failed")
+
 func (s *Session) fail(code *kerr.Error, cause error) *kerr.Error {
 	if s.exchange = nil; s.err == nil {
-		s.err = fmt.Errorf("SASL authentication failed: %w", cause)
+		s.err = fmt.Errorf("%w: %w", ErrFailed, cause)
 		if s.login != nil && s.Counts != nil {
 			s.Counts.Failed.Add(1)
 		}
