@@ -79,6 +79,9 @@ func (o *fetchOp) mayExceedLimit() bool {
 func (o *fetchOp) readPartition(w *fetchPartition, f *partitionRead, backlog *int) {
 	*f = partitionRead{preferred: -1}
 	f.partition, f.err = o.findPartition(w)
+	if f.err == nil && o.isLegacy() {
+		f.err = checkConvertible(f.partition)
+	}
 	if f.err != nil {
 		return
 	}

@@ -82,7 +82,6 @@ func newConversion(o *fetchOp) *conversion {
 // offsets, the workspace or c.needed have then advanced, so the repetition ends.
 func (c *conversion) run() (complete bool, err error) {
 	o := c.o
-	o.rejectUnconvertible()
 	if o.bytes == 0 {
 		return true, c.memory.Hold(0)
 	}
@@ -110,7 +109,12 @@ func (c *conversion) run() (complete bool, err error) {
 		pool.Put(out)
 		return false, nil
 	}
-	c.publish(func() { pool.Put(out) })
+	if reallocated := cap(c.out) > cap(*out); reallocated {
+		pool.Put(out)
+		c.publish(func() {})
+	} else {
+		c.publish(func() { pool.Put(out) })
+	}
 	return true, c.memory.Hold(c.needed) // only shrinks
 }
 
@@ -136,6 +140,9 @@ func (c *conversion) convertAll(in, out []byte, limit int) {
 	}
 	o.maxBytes = requested
 
+	if reallocated := cap(c.out) > cap(out); reallocated && len(c.out) <= cap(out) {
+		c.out = append(out, c.out...) // the larger buffer was needed only for a message that did not fit
+	}
 	if c.outgrown {
 		c.converter.Workspace *= workspaceStep
 	}
@@ -166,6 +173,10 @@ func (c *conversion) convertPartition(w *fetchPartition, f *partitionRead) {
 	if !c.discard {
 		wanted.MaxBytes = min(int(w.maxBytes), maxGrowth*stored, o.maxBytes-o.bytes)
 		wanted.AtLeastOne = o.mayExceedLimit()
+	}
+	if responseFull := wanted.MaxBytes <= 0 && !wanted.AtLeastOne; responseFull && !c.discard {
+		f.releaseRecords()
+		return
 	}
 	batches, err := f.result.Slice.AppendTo(c.in[:0])
 	f.releaseRecords()

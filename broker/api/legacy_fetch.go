@@ -17,8 +17,8 @@ import (
 //
 // Invariants:
 //
-//   - Memory is reserved before it is used, so that old consumers cannot exhaust the heap (KIP-283). A fetch that waits
-//     for records holds no reservation.
+//   - Memory is reserved before it is used, so that old consumers cannot exhaust the heap (KIP-283). Only a small
+//     result needs no reservation, and a fetch that waits for records holds none.
 //   - A consumer that does not read its response delays nobody, unless their next message is very large. If the
 //     memory for results is exhausted, a fetch returns fewer messages instead of waiting.
 //   - A consumer always makes progress. It can advance only by receiving a message, so the broker itself skips offsets
@@ -80,21 +80,8 @@ func (o *fetchOp) waitLegacy(ctx context.Context) Reply {
 	}
 }
 
-// rejectUnconvertible fails the partitions whose topic configuration rules out old consumers. As in Kafka, it does so
-// whether or not they have records.
-func (o *fetchOp) rejectUnconvertible() {
-	for i := range o.reads {
-		f := &o.reads[i]
-		if f.partition == nil {
-			continue
-		}
-		if err := checkConvertible(f.partition); err != nil {
-			o.bytes -= f.result.Slice.Len()
-			o.fail(f, err)
-		}
-	}
-}
-
+// checkConvertible returns an error if the topic's configuration rules out old consumers. As in Kafka, it does so
+// whether or not the partition has records.
 func checkConvertible(p *replica.Partition) error {
 	topic := p.Log().Config()
 	switch {

@@ -213,6 +213,15 @@ func TestLegacyFetchErrors(t *testing.T) {
 		equal(t, topic, reply.Response.(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode, want.Code)
 		equal(t, "messages of "+topic, f.messageOffsets(reply), [][]int64{nil})
 	}
+
+	// A rejected partition does not use up the response.
+	f.append("disabled", 0, 1)
+	f.topic("healthy", 1)
+	f.append("healthy", 0, 1)
+	req := fetchOf("disabled", [16]byte{}, firstMaxBytesFetch, 0)
+	req.MaxBytes = 1
+	req.Topics = append(req.Topics, fetchOf("healthy", [16]byte{}, firstMaxBytesFetch, 0).Topics...)
+	equal(t, "the other topic has messages", batch.IsMessageSet(f.records(f.fetchReply(t.Context(), req))[1][0]), true)
 }
 
 // A conversion allocates no more than it has reserved, and afterwards holds only the memory of its result.

@@ -58,7 +58,7 @@ const (
 //   - A client cannot hold a reservation indefinitely. Its connection is closed after the stall timeout in stage 1, and
 //     after holdTimeout in stages 2 and 3.
 type requestMemory struct {
-	// large is three eighths of the limit, for frames larger than maxPooledSize.
+	// large is half of the limit, less converting and converted. It is for frames larger than maxPooledSize.
 	large budget
 	// small is a quarter, for the other frames, so that they do not queue behind large ones.
 	small budget
@@ -76,18 +76,22 @@ type requestMemory struct {
 	reclaimer reclaimer
 }
 
-func newRequestMemory(limit int64) requestMemory {
+func newRequestMemory(limit int64, servesLegacy bool) requestMemory {
 	if limit <= 0 {
 		return requestMemory{reclaimer: newReclaimer()}
 	}
+	var conversions int64
+	if servesLegacy {
+		conversions = limit / 8
+	}
 	return requestMemory{
-		large:      newBudget(limit / 8 * 3),
+		large:      newBudget(limit/2 - conversions),
 		small:      newBudget(limit / 4),
 		handling:   newBudget(limit / 8),
 		building:   newBudget(1),
 		responses:  newBudget(limit / 8),
-		converting: newBudget(limit / 16),
-		converted:  newBudget(limit / 16),
+		converting: newBudget(conversions / 2),
+		converted:  newBudget(conversions / 2),
 		reclaimer:  newReclaimer(),
 	}
 }

@@ -86,7 +86,7 @@ func New(o Options) *Server {
 		logger:     slog.New(repeats),
 		logLimiter: repeats,
 		index:      api.NewIndex(o.Deps.Enabled(o.APIs)),
-		memory:     newRequestMemory(o.QueuedMaxBytes),
+		memory:     newRequestMemory(o.QueuedMaxBytes, o.Deps.Config.ServesLegacyClients()),
 		stopped:    make(chan struct{}),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())

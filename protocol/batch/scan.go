@@ -191,7 +191,7 @@ type scanner struct {
 	limit  int64  // largest allowed total
 	record int    // size of the largest allowed record, if the records are compressed
 	spill  []byte // buffer for a record that spans several pieces
-	// reserved is set if memory for the largest allowed record is accounted for, so a record's length can be believed.
+	// reserved is set if memory for the largest allowed record is accounted for, so a record's length can be trusted.
 	reserved bool
 }
 
