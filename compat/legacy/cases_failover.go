@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	victim        = 1  // the broker that the first call of Kill ends
+	killedBroker  = 1  // the broker that the first call of Kill ends
 	steadyBatches = 10 // acknowledged before the kill, and again after it
 )
 
@@ -63,7 +63,7 @@ func (s *suite) runFailover(ctx context.Context, brokers *dedicated) (err error)
 func failover(s *scenario, o *outage) error {
 	reportWorking := sync.OnceFunc(o.working.Done)
 	defer reportWorking()
-	if err := placeOnVictim(s); err != nil {
+	if err := placeOnKilledBroker(s); err != nil {
 		return err
 	}
 	w, err := startWorkload(s)
@@ -75,7 +75,7 @@ func failover(s *scenario, o *outage) error {
 			return fmt.Errorf("before the kill: %w", err)
 		}
 	}
-	if err := checkOnVictim(s); err != nil {
+	if err := checkOnKilledBroker(s); err != nil {
 		return err
 	}
 	w.supervised = true
@@ -93,8 +93,8 @@ func failover(s *scenario, o *outage) error {
 	return w.verify()
 }
 
-// placeOnVictim creates the topic with the victim as its leader, and selects a group that the victim coordinates.
-func placeOnVictim(s *scenario) error {
+// placeOnKilledBroker creates the topic with killedBroker as its leader, and selects a group that killedBroker coordinates.
+func placeOnKilledBroker(s *scenario) error {
 	err := s.await(func() error {
 		cluster, err := s.metadata(s.current)
 		if err == nil && len(cluster.Brokers) < 3 {
@@ -107,7 +107,7 @@ func placeOnVictim(s *scenario) error {
 	}
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = s.topic, -1, -1
-	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{victim, 2, 3}}}
+	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{killedBroker, 2, 3}}}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = append(request.Topics, topic)
 	response, err := request.RequestWith(s.ctx, s.current)
@@ -124,11 +124,11 @@ func placeOnVictim(s *scenario) error {
 	return s.await(func() error {
 		attempt++
 		s.group = fmt.Sprintf("%s-group-%d", s.topic, attempt)
-		return checkOnVictim(s)
+		return checkOnKilledBroker(s)
 	})
 }
 
-func checkOnVictim(s *scenario) error {
+func checkOnKilledBroker(s *scenario) error {
 	cluster, err := s.metadata(s.current)
 	if err != nil {
 		return err
@@ -138,8 +138,9 @@ func checkOnVictim(s *scenario) error {
 	if coordinator.Err != nil {
 		return coordinator.Err
 	}
-	if leader != victim || coordinator.NodeID != victim {
-		return fmt.Errorf("the leader is %d and the coordinator is %d, want %d for both", leader, coordinator.NodeID, victim)
+	if leader != killedBroker || coordinator.NodeID != killedBroker {
+		return fmt.Errorf("the leader is %d and the coordinator is %d, want %d for both",
+			leader, coordinator.NodeID, killedBroker)
 	}
 	return nil
 }

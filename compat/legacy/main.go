@@ -17,6 +17,7 @@ import (
 	"os/signal"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -102,31 +103,34 @@ func (s *suite) runCases(ctx context.Context, t target, cases []testCase, parall
 		}
 		running.Go(func() {
 			defer func() { <-slots }()
-			err := runCase(ctx, t, c)
+			notes, err := runCase(ctx, t, c)
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.report.Case(c.String(), err)
+			for _, note := range notes {
+				fmt.Fprintln(s.report.W, "    "+strings.ReplaceAll(note, "\n", " "))
+			}
 		})
 	}
 	running.Wait()
 	return ctx.Err()
 }
 
-func runCase(ctx context.Context, t target, c testCase) error {
+func runCase(ctx context.Context, t target, c testCase) (notes []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, caseLimit)
 	defer cancel()
 	s, err := newScenario(ctx, t, c)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	err = c.run(s)
 	cancel() // kills the remaining drivers
 	logs := s.close()
 	if err != nil {
-		return fmt.Errorf("%w\n%s", err, logs)
+		return s.notes, fmt.Errorf("%w\n%s", err, logs)
 	}
 	if os.Getenv("VERBOSE") == "1" {
 		fmt.Println(logs)
 	}
-	return nil
+	return s.notes, nil
 }

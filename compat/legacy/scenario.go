@@ -34,6 +34,7 @@ type scenario struct {
 	current      *kgo.Client
 	admin        *kadm.Client
 	drivers      []*driver
+	notes        []string // printed below the verdict, even if the case passes
 }
 
 func newScenario(ctx context.Context, t target, c testCase) (*scenario, error) {
@@ -91,13 +92,14 @@ func (s *scenario) consumeExactly(want []record, env ...string) error {
 	return consumer.stop()
 }
 
-// await calls check until it succeeds or reports that a client exited. When the case's time is up, it returns the last error.
+// await calls check until it succeeds, or reports that a client exited or reached its restart limit. When the case's
+// time is up, it returns the last error.
 func (s *scenario) await(check func() error) error {
 	pause := backoff.Backoff{Min: 20 * time.Millisecond, Max: 200 * time.Millisecond}
 	var last error
 	for {
 		err := check()
-		if err == nil || errors.Is(err, errExited) {
+		if err == nil || errors.Is(err, errExited) || errors.Is(err, errRestartLimit) {
 			return err
 		}
 		if s.ctx.Err() == nil {

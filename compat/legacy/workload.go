@@ -10,14 +10,22 @@ import (
 )
 
 // stallLimit exceeds the session timeout, for which a restarted consumer waits. An unnecessary restart on a slow host
-// does not change the result, because the new consumer resumes at the committed offset.
+// loses no records, because the new consumer resumes at the committed offset.
 const stallLimit = 45 * time.Second
+
+// restartLimit applies to the producer and to the consumer separately. A case has one failover, so a client that keeps
+// failing after restarts indicates a broker bug.
+const restartLimit = 2
+
+var errRestartLimit = errors.New("too many restarts")
 
 // workload is an old producer and an old consumer on one partition, with the history of both.
 type workload struct {
 	*scenario
 	producer, consumer *driver
 	supervised         bool // restart the client after the failures that it is known for
+
+	producerRestarts, consumerRestarts int
 
 	attempts, batches int // sent, and acknowledged
 	lastError         error
@@ -58,9 +66,7 @@ func (w *workload) produce() error {
 	}
 	w.lastError = err
 	if w.supervised && w.client.crashesInFailover {
-		w.producer.kill()
-		w.producer, err = w.startProducer("gzip")
-		return err
+		return w.restartProducer(err)
 	}
 	if errors.Is(err, errRejected) {
 		return nil
@@ -74,7 +80,7 @@ func (w *workload) collect() error {
 		w.consumed[r] = true
 	}
 	if errors.Is(err, errExited) && w.supervised && w.client.crashesInFailover {
-		return w.restartConsumer()
+		return w.restartConsumer(err)
 	}
 	if err != nil {
 		return fmt.Errorf("the consumer: %w", err)
@@ -82,7 +88,29 @@ func (w *workload) collect() error {
 	return nil
 }
 
-func (w *workload) restartConsumer() error {
+// countRestart adds a restart to the case's output, or fails if the client has reached restartLimit.
+func (w *workload) countRestart(role string, restarts *int, cause error) error {
+	if *restarts == restartLimit {
+		return fmt.Errorf("%w: the %s failed again after %d: %w", errRestartLimit, role, *restarts, cause)
+	}
+	*restarts++
+	w.notes = append(w.notes, fmt.Sprintf("%s restart %d of at most %d: %v", role, *restarts, restartLimit, cause))
+	return nil
+}
+
+func (w *workload) restartProducer(cause error) (err error) {
+	if err := w.countRestart("producer", &w.producerRestarts, cause); err != nil {
+		return err
+	}
+	w.producer.kill()
+	w.producer, err = w.startProducer("gzip")
+	return err
+}
+
+func (w *workload) restartConsumer(cause error) error {
+	if err := w.countRestart("consumer", &w.consumerRestarts, cause); err != nil {
+		return err
+	}
 	w.consumer.kill()
 	for r, err := w.consumer.next(); err == nil; r, err = w.consumer.next() {
 		w.consumed[r] = true
@@ -121,7 +149,7 @@ func (w *workload) awaitConsumer(records []record) error {
 	return w.await(func() error {
 		if w.client.stallsInFailover && time.Since(began) > stallLimit {
 			began = time.Now()
-			if err := w.restartConsumer(); err != nil {
+			if err := w.restartConsumer(fmt.Errorf("it did not catch up within %v", stallLimit)); err != nil {
 				return err
 			}
 		}
