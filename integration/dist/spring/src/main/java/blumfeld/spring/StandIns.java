@@ -2,6 +2,7 @@ package blumfeld.spring;
 
 import java.io.IOException;
 import java.lang.invoke.MethodHandles;
+import java.util.List;
 import java.util.Optional;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.asm.ClassReader;
@@ -19,6 +20,8 @@ final class StandIns {
   private static final String KRAFT_BROKER = Libraries.PACKAGE + "EmbeddedKafkaKraftBroker";
   private static final String ZOOKEEPER_BROKER = Libraries.PACKAGE + "EmbeddedKafkaZKBroker"; // removed in Spring Kafka 4
   private static final String FACTORY = Libraries.PACKAGE + "EmbeddedKafkaBrokerFactory";
+  // In Kafka 3 and 4. KafkaClusterTestKit$Builder is unsuitable, because the static initializer of Spring Kafka 3.3 loads it.
+  private static final List<String> TEST_KIT_NODES = List.of("kafka.testkit.TestKitNodes", "org.apache.kafka.common.test.TestKitNodes");
 
   private static boolean attempted;
   private static String problem;
@@ -38,6 +41,14 @@ final class StandIns {
     return Optional.ofNullable(problem);
   }
 
+  static boolean isUnreplacedBroker(Object bean) {
+    if (bean instanceof EmbeddedBlumfeld) return false;
+    for (Class<?> type = bean.getClass(); type != null; type = type.getSuperclass()) {
+      if (List.of(BROKER, KRAFT_BROKER, ZOOKEEPER_BROKER).contains(type.getName())) return true;
+    }
+    return false;
+  }
+
   private static String attempt() {
     try {
       boolean isInterface = (new ClassReader(Libraries.read(BROKER)).getAccess() & Opcodes.ACC_INTERFACE) != 0;
@@ -50,9 +61,9 @@ final class StandIns {
   private static String replaceImplementations() throws IOException, ReflectiveOperationException {
     Class<?> neighbor = Libraries.load(BROKER);
     if (!Libraries.has(KRAFT_BROKER)) return refuse(FACTORY, neighbor);
-    String failure = replace(KRAFT_BROKER, neighbor);
-    if (failure != null || !Libraries.has(ZOOKEEPER_BROKER)) return failure;
-    return replace(ZOOKEEPER_BROKER, neighbor);
+    String kraftFailure = replace(KRAFT_BROKER, neighbor);
+    String zooKeeperFailure = Libraries.has(ZOOKEEPER_BROKER) ? replace(ZOOKEEPER_BROKER, neighbor) : null;
+    return kraftFailure != null ? kraftFailure : zooKeeperFailure;
   }
 
   private static String replaceBrokerClass() throws IOException, ReflectiveOperationException {
@@ -62,10 +73,30 @@ final class StandIns {
   }
 
   /** Returns null after a success. */
-  private static String replace(String name, Class<?> neighbor) throws IOException, ReflectiveOperationException {
-    define(StandInWriter.forwarding(Libraries.read(name)), neighbor);
-    boolean replaced = Libraries.load(name).getSuperclass() == EmbeddedBlumfeld.class;
-    return replaced ? null : Advice.loadedTooEarly(name.substring(Libraries.PACKAGE.length()));
+  private static String replace(String name, Class<?> neighbor) {
+    String failure;
+    try {
+      define(StandInWriter.forwarding(Libraries.read(name)), neighbor);
+      if (Libraries.load(name).getSuperclass() == EmbeddedBlumfeld.class) return null;
+      failure = Advice.loadedTooEarly(name.substring(Libraries.PACKAGE.length()));
+    } catch (IOException | ReflectiveOperationException | LinkageError | RuntimeException e) {
+      failure = Advice.cannotReplace(e.toString());
+    }
+    preventStartup(name, failure);
+    return failure;
+  }
+
+  /** An unreplaced broker loads these nested classes only when it starts, so they can usually still be made to throw an exception. */
+  private static void preventStartup(String broker, String message) {
+    boolean kraft = broker.equals(KRAFT_BROKER);
+    for (String outer : kraft ? TEST_KIT_NODES : List.of(broker)) {
+      String nested = outer + (kraft ? "$Builder" : "$EmbeddedZookeeper");
+      try {
+        if (Libraries.has(nested)) define(StandInWriter.refusing(Libraries.read(nested), message), Libraries.load(outer));
+      } catch (IOException | ReflectiveOperationException | LinkageError | RuntimeException e) {
+        LogFactory.getLog(StandIns.class).warn("Blumfeld cannot prevent " + broker + " from starting Kafka", e);
+      }
+    }
   }
 
   /** Makes the class that creates brokers throw an exception, so that no test runs on Kafka unnoticed. Returns its message. */
