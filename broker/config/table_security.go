@@ -35,7 +35,7 @@ var (
 	SSLKeystoreType = brokerKey[string]("ssl.keystore.type", "JKS", Rule{}, Medium, PerBroker,
 		"The format of the key store: JKS, PKCS12 or PEM.")
 	SSLKeystoreLocation = brokerKey[string]("ssl.keystore.location", null, Rule{}, Medium, PerBroker,
-		"The file that contains this broker's key and certificate.")
+		"The file that contains this broker's key and certificate, or a directory with tls.key and tls.crt.")
 	SSLKeystorePassword = brokerKey[Secret]("ssl.keystore.password", null, Rule{}, Medium, PerBroker,
 		"The password for the key store file.")
 	SSLKeyPassword = brokerKey[Secret]("ssl.key.password", null, Rule{}, Medium, PerBroker,

@@ -57,7 +57,7 @@ func (c Config) load(usage x509.ExtKeyUsage) (*tls.Config, error) {
 }
 
 func (c Config) read() (keys, trust []byte, err error) {
-	if keys, err = c.Keys.read(); err != nil {
+	if keys, err = c.Keys.readKeys(); err != nil {
 		return nil, nil, c.keysError(err)
 	}
 	if trust, err = c.Trust.read(); err != nil {
