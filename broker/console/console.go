@@ -38,6 +38,8 @@ type Options struct {
 	Dial func(ctx context.Context) (net.Conn, error)
 	// Visitor returns who has sent a request. It can be nil for a broker without security.
 	Visitor func(request context.Context) (Visitor, error)
+	// Policy has the settings of the authorizer, or is nil if there is none. The console uses it only for warnings.
+	Policy *acl.Policy
 	// Others connects to the other brokers, for a visitor without DialOther.
 	Others peer.Dialer
 	// SearchOwn searches the replicas of this broker, like search.Searcher.Run.
