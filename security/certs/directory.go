@@ -13,8 +13,11 @@ import (
 //
 // Deviation: Kafka accepts only a file.
 func (s Store) readKeys() ([]byte, error) {
-	if info, err := os.Stat(s.Location); err != nil || !info.IsDir() || s.PEM != "" {
+	if info, err := os.Stat(s.Location); err != nil || !info.IsDir() {
 		return s.read()
+	}
+	if s.PEM != "" { // one listener can have its own key while the others use the directory
+		return []byte(s.PEM), nil
 	}
 	// A renewal between the two reads yields a key without its certificate, which decoding rejects.
 	var combined strings.Builder

@@ -74,3 +74,10 @@ func TestDirectoryErrorsNameTheFile(t *testing.T) {
 	}
 	expect("tls.crt has no PEM block")
 }
+
+func TestTextOverridesADirectory(t *testing.T) {
+	keys := Store{Location: t.TempDir(), PEM: newAuthority("a").storeFor("b", "b")}
+	if _, err := (Config{Keys: keys}).Server(tls.NoClientCert); err != nil {
+		t.Error(err)
+	}
+}

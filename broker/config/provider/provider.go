@@ -47,6 +47,7 @@ func Resolve(given config.Properties, environ []string) (config.Properties, []co
 		}
 		resolved[key] = value
 	}
+	r.followKeyDirectories(resolved)
 	return resolved, warnings, errors.Join(errs...)
 }
 
