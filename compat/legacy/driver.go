@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,16 +41,31 @@ type driver struct {
 }
 
 // startDriver starts a process that is killed when ctx ends.
-func startDriver(ctx context.Context, env []string, args ...string) (*driver, error) {
+func startDriver(ctx context.Context, env []string, args ...string) (_ *driver, err error) {
+	script, err := filepath.Abs(startScript)
+	if err != nil {
+		return nil, err
+	}
+	// Some clients, such as Faust, leave files in their working directory.
+	scratch, err := os.MkdirTemp("", "blumfeld-legacy-driver-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			os.RemoveAll(scratch)
+		}
+	}()
+
 	ctx, kill := context.WithCancel(ctx)
 	// The buffer keeps a consumer from blocking on its output, and missing heartbeats, while the case waits elsewhere.
 	d := &driver{args: args, kill: kill, lines: make(chan string, 1<<16)}
-	cmd := exec.CommandContext(ctx, startScript, args...)
+	cmd := exec.CommandContext(ctx, script, args...)
+	cmd.Dir = scratch
 	process.OwnGroup(cmd)
 	cmd.Cancel = func() error { return process.KillGroup(cmd.Process.Pid) }
 	cmd.Env = append(os.Environ(), env...)
 	cmd.Stderr = &d.log
-	var err error
 	if d.input, err = cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
@@ -62,6 +78,7 @@ func startDriver(ctx context.Context, env []string, args ...string) (*driver, er
 	}
 	go func() {
 		defer close(d.lines)
+		defer os.RemoveAll(scratch)
 		scanner := bufio.NewScanner(output)
 		scanner.Buffer(nil, maxLine)
 		for scanner.Scan() {
