@@ -39,7 +39,7 @@ func operations() map[rpc.Op]operation {
 		rpc.TierPlacement:  {allowed: describesCluster},
 		rpc.DeleteStrays:   {allowed: altersCluster},
 		rpc.GroupHistory:   {allowed: describesGroup},
-		rpc.WriteSchemas:   {allowed: forProxiedUser},
+		rpc.WriteSchemas:   {allowed: forwardedByBroker},
 		rpc.ReportEvidence: {allowed: hasAnyAccess},
 		rpc.FindMirror:     {allowed: hasAnyAccess},
 		rpc.ReportHealth:   {allowed: describesCluster},
@@ -126,10 +126,13 @@ func hasAnyAccess(_ *Deps, r *Request) error {
 	return r.Check(acl.Describe, acl.Cluster())
 }
 
-// forProxiedUser is the rule for RPCs that another broker forwards on behalf of a user. The handler authorizes each
-// item.
-func forProxiedUser(d *Deps, r *Request) error {
-	if d.singleNode() || r.proxy == nil {
+// forwardedByBroker is the rule for RPCs that another broker sends on behalf of a user or on its own behalf. The
+// handler authorizes each item.
+func forwardedByBroker(d *Deps, r *Request) error {
+	if r.proxy == nil {
+		return fromBroker(d, r)
+	}
+	if d.singleNode() {
 		return kerr.ClusterAuthorizationFailed
 	}
 	return nil

@@ -79,7 +79,6 @@ func TestRefusedCalls(t *testing.T) {
 		"later version":        {rpc.Call{Op: rpc.ReadSchemas, Version: 1}, kerr.UnsupportedVersion},
 		"too large":            {rpc.Call{Op: rpc.ReadSchemas, Data: make([]byte, 5<<20)}, kerr.InvalidRequest},
 		"empty visitor":        {rpc.Call{Op: rpc.WriteSchemas, For: new(protocol.Visitor)}, kerr.InvalidRequest},
-		"write for nobody":     {rpc.Call{Op: rpc.WriteSchemas}, kerr.ClusterAuthorizationFailed},
 		"read for the visitor": {rpc.Call{Op: rpc.ReadSchemas, For: visitorNamed("sender")}, kerr.ClusterAuthorizationFailed},
 	} {
 		if _, err := f.callOperation(c.call); !errors.Is(err, c.want) {
@@ -87,10 +86,26 @@ func TestRefusedCalls(t *testing.T) {
 		}
 	}
 	f.InterBrokerListener = "OTHER"
-	for _, c := range []rpc.Call{{Op: rpc.ReadSchemas}, {Op: rpc.WriteSchemas, For: visitorNamed("sender")}} {
+	for _, c := range []rpc.Call{{Op: rpc.ReadSchemas}, {Op: rpc.WriteSchemas}, {Op: rpc.WriteSchemas, For: visitorNamed("sender")}} {
 		if _, err := f.callOperation(c); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 			t.Errorf("%s on a listener for clients: %v, want a refusal", c.Op, err)
 		}
+	}
+}
+
+func TestWriteWithoutVisitorHasOnlyTheSendersRights(t *testing.T) {
+	f := newCallFixture(t)
+	write := rpc.Call{Op: rpc.WriteSchemas}
+	if _, err := f.callOperation(write); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		t.Errorf("without ClusterAction: %v, want a refusal", err)
+	}
+	f.allow(acl.ClusterAction, acl.Cluster())
+	if may, err := f.callOperation(write); err != nil || may {
+		t.Errorf("without an ACL for the topic: allowed: %v, %v", may, err)
+	}
+	f.allow(acl.Delete, acl.Topic("t"))
+	if may, err := f.callOperation(write); err != nil || !may {
+		t.Errorf("with an ACL for the topic: allowed: %v, %v", may, err)
 	}
 }
 

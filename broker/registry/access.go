@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"context"
 	"net/http"
 	"strings"
 
@@ -24,11 +25,20 @@ func (s *Service) rightsOf(r *http.Request) (Rights, error) {
 	if f, ok := r.Context().Value(forwardedKey{}).(*forwarded); ok {
 		return f.rights, nil
 	}
-	v, err := s.o.VisitorOf(r.Context())
-	if err != nil {
-		return nil, err
+	_, rights, err := s.caller(r.Context())
+	return rights, err
+}
+
+// caller returns who has sent a request to this broker. The visitor is nil if it is the broker itself; see Transport.
+func (s *Service) caller(request context.Context) (*protocol.Visitor, Rights, error) {
+	if request.Value(selfKey{}) != nil {
+		return nil, nodeRights{}, nil
 	}
-	return s.o.RightsOf(v), nil
+	v, err := s.o.VisitorOf(request)
+	if err != nil {
+		return nil, nil, err
+	}
+	return &v, s.o.RightsOf(v), nil
 }
 
 func (s *Service) access(r *http.Request) rest.Access {

@@ -28,7 +28,7 @@ func (s *Service) Forward(r *http.Request, body []byte) (status int, response []
 		f.misdirected = true
 		return 0, nil, rest.ErrNotLeader
 	}
-	visitor, err := s.o.VisitorOf(r.Context())
+	visitor, rights, err := s.caller(r.Context())
 	if err != nil {
 		return 0, nil, err
 	}
@@ -38,14 +38,14 @@ func (s *Service) Forward(r *http.Request, body []byte) (status int, response []
 		if err := s.copy.CatchUp(ctx, requestTimeout); err != nil { // it also shows that the leader is alive
 			return err
 		}
-		f := &forwarded{Method: r.Method, URI: r.URL.RequestURI(), rights: s.o.RightsOf(visitor)}
+		f := &forwarded{Method: r.Method, URI: r.URL.RequestURI(), rights: rights}
 		_, at := s.copy.Newest()
 		if !at.Term.Exists() || at.Term.Leader == s.o.NodeID {
 			status, response, err = s.serveForwarded(ctx, f, body)
 			return err
 		}
 		call := rpc.New(rpc.WriteSchemas, 0, f, body)
-		call.For = &visitor
+		call.For = visitor
 		var a answer
 		a, response, err = s.ask(ctx, at.Term.Leader, peer.SchemaWriteLane, call)
 		if _, unchanged := err.(again); err != nil && !unchanged {
