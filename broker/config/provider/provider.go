@@ -94,6 +94,10 @@ func (r resolver) expand(value string) (expanded, literal string, err error) {
 		if failure != nil && err == nil {
 			err = fmt.Errorf("cannot resolve %s: %w", placeholder, failure)
 		}
+		// Deviation: Kafka keeps the final line break of a file, although a quoted password cannot contain one.
+		if strings.Contains(value, `"`+placeholder+`"`) {
+			return strings.TrimRight(replacement, "\r\n")
+		}
 		return replacement
 	})
 	return expanded, literal, err

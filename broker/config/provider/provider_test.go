@@ -52,6 +52,7 @@ func TestResolve(t *testing.T) {
 		{"broker.rack=${env:ZONE", "${env:ZONE"},
 		{"broker.rack=${file:@/open/all.properties:zone}/${file:@/open/all.properties:url:port}", "süd/80"},
 		{"broker.rack=${dir:@/open:zone}", "north\n"},
+		{`sasl.jaas.config=Module required password="${dir:@/open:zone}";`, `Module required password="north";`},
 		{"broker.rack=${dir:@/open:marked}", "north"},
 		{"listener.name.a.ssl.key.password=${env:WORD}", "hunter2"},
 		{"broker.rack=${env:ZONE}" + allowlist, "west"},
