@@ -120,7 +120,7 @@ func newRoot(c *call.Call, args ...string) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			err := f.takeFile(cmd, args)
 			if err == nil {
-				err = runNode(cmd.Context(), c, f, nil, nil)
+				err = runBroker(cmd.Context(), c, f)
 			}
 			if json, _ := f.logsJSON(c.Env); json && err != nil {
 				jsonLogger(c.Err, nil).Error("node exiting", "err", showInvisible(err))
@@ -150,7 +150,7 @@ func newRoot(c *call.Call, args ...string) *cobra.Command {
 	for _, cmd := range commands() {
 		root.AddCommand(cmd.cobra(c, f))
 	}
-	root.AddCommand(profileCommand(c), versionCommand(c))
+	root.AddCommand(profileCommand(c), versionCommand(c), fillSecretCommand(c))
 	usual := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		if cmd == root {
