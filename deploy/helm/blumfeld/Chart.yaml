@@ -1,5 +1,6 @@
 apiVersion: v2
 name: blumfeld
 description: A cluster of Blumfeld Kafka brokers
-version: 0.2.0
+type: application
+version: 0.3.0
 kubeVersion: ">=1.28.0-0" # a pod gets its node id from the label apps.kubernetes.io/pod-index

@@ -1,9 +1,7 @@
-# The address with which clients begin.
+# The bootstrap address for clients.
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ include "blumfeld.name" . | quote }}
-  labels: {{- include "blumfeld.selector" . | nindent 4 }}
+metadata: {{- include "blumfeld.metadata" (dict "root" .) | nindent 2 }}
 spec:
   selector: {{- include "blumfeld.selector" . | nindent 4 }}
   ports: [{ name: kafka, port: 9092, targetPort: kafka }]
@@ -11,24 +9,20 @@ spec:
 # The host names of the pods. They need each other to become ready.
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ include "blumfeld.name" . }}-pods
-  labels: {{- include "blumfeld.selector" . | nindent 4 }}
+metadata: {{- include "blumfeld.metadata" (dict "root" . "suffix" "-pods" "labels" (dict "app.kubernetes.io/component" "pods")) | nindent 2 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector: {{- include "blumfeld.selector" . | nindent 4 }}
   ports: [{ name: kafka, port: 9092, targetPort: kafka }]
 {{- with .Values.outside }}{{ if .host }}
-{{- range $id := until (int $.Values.replicas) }}
+{{- range $id := until (int (include "blumfeld.outsideCount" $)) }}
 {{- $port := include "blumfeld.outsidePort" (list $.Values.outside $id) }}
+{{- $annotations := $.Values.outside.annotations | default dict | toJson | replace "{id}" (toString $id) | fromJson }}
 ---
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ include "blumfeld.name" $ }}-outside-{{ $id }}
-  labels: {{- include "blumfeld.selector" $ | nindent 4 }}
-  annotations: {{ toJson $.Values.outside.annotations | replace "{id}" (toString $id) }}
+metadata: {{- include "blumfeld.metadata" (dict "root" $ "suffix" (print "-outside-" $id) "annotations" $annotations) | nindent 2 }}
 spec:
   type: {{ $.Values.outside.type }}
   publishNotReadyAddresses: true # a broker leads some partitions while it catches up with others
