@@ -18,6 +18,11 @@ import (
 // images that predate it.
 const Variable = "BLUMFELD_POD"
 
+// lingerTime keeps the pod's IP address alive after its broker has stopped, if other brokers remain. A client that still
+// expects the broker there is refused, and switches to another one. Once the pod is gone, packets to its address are
+// dropped, and the client would wait for its dial timeout instead.
+const lingerTime = 5 * time.Second
+
 // Settings describe a pod of the chart.
 type Settings struct {
 	Namespace   string `json:"namespace"`
@@ -80,6 +85,9 @@ func (s Settings) supervise(ctx context.Context, d *departure, broker func(conte
 	case <-exited:
 	case <-time.After(limit):
 		return fmt.Errorf("the broker did not shut down within %v", limit.Round(time.Second))
+	}
+	if isLast := d.size == 0 || (d.size == 1 && d.ordinal == 0); !isLast {
+		defer time.Sleep(lingerTime)
 	}
 	if err != nil || !exitedUnasked || !d.wasSurplus() {
 		return err
