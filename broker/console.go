@@ -82,6 +82,7 @@ func (n *node) consoleOptions(s *server.Server, set *replica.Set, schemas *regis
 		NodeID:           settings.NodeID(n.Values),
 		Dial:             s.DialFor,
 		Visitor:          n.consoleUsers(s, schemas),
+		Policy:           n.Values.Policy(),
 		Others:           peer.Dialer{Network: n.Network},
 		Now:              n.Now,
 		Logger:           n.Logger,

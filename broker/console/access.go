@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,11 +16,15 @@ import (
 	"blumfeld/security/acl"
 )
 
+const noAuthorizer = "This broker has no authorizer, so all clients have full access. " +
+	"To use ACLs, start the broker with --secure, or set authorizer.class.name."
+
 type accessPage struct {
-	Query  string
-	Users  accessList[admin.User]
-	ACLs   accessList[acl.Binding]
-	Quotas accessList[quotaRow]
+	Query    string
+	ReadOnly string // why the visitor cannot change users and ACLs, or ""
+	Users    accessList[admin.User]
+	ACLs     accessList[acl.Binding]
+	Quotas   accessList[quotaRow]
 }
 
 // accessList is one of the tables of the page.
@@ -38,6 +44,9 @@ func readAccess(ctx context.Context, v *visit) (any, error) {
 		return nil, err
 	}
 	page := &accessPage{Query: strings.TrimSpace(v.form.Get("q"))}
+	if !v.May(acl.Alter, acl.Cluster()) {
+		page.ReadOnly = v.lacks(acl.Alter, acl.Cluster())
+	}
 	page.Users = listAccess(v, acl.Describe, page.Query,
 		func() ([]admin.User, error) { return v.admin.Users(ctx) },
 		func(u admin.User) string { return "User:" + u.Name })
@@ -50,6 +59,14 @@ func readAccess(ctx context.Context, v *visit) (any, error) {
 	return page, nil
 }
 
+// redirectToAccess sends the browser to the access page with a filter, which can be empty.
+func redirectToAccess(query string) http.Handler {
+	if query == "" {
+		return redirectTo("access")
+	}
+	return redirectTo("access?" + url.Values{"q": {query}}.Encode())
+}
+
 // listAccess reads a table that needs an operation on the cluster, and keeps the rows whose names contain the query.
 func listAccess[T any](v *visit, op acl.Operation, query string, read func() ([]T, error), names func(T) string) accessList[T] {
 	if !v.May(op, acl.Cluster()) {
@@ -57,7 +74,7 @@ func listAccess[T any](v *visit, op acl.Operation, query string, read func() ([]
 	}
 	rows, err := read()
 	if errors.Is(err, kerr.SecurityDisabled) {
-		return accessList[T]{Note: "This broker has no authorizer, so all clients have full access."}
+		return accessList[T]{Note: noAuthorizer}
 	} else if err != nil {
 		return accessList[T]{Note: sentence(err)}
 	}

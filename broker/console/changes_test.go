@@ -36,7 +36,7 @@ func (s *site) formOf(body, action string) url.Values {
 // post sends a form of the console.
 func (s *site) post(action string, form url.Values) (*http.Response, string) {
 	s.Helper()
-	return s.request("POST", action, form, "Origin", "http://"+s.broker.Addr())
+	return s.request("POST", action, form, "Origin", s.origin())
 }
 
 // change sends a form, and returns the address to which the console redirects the browser.
@@ -91,7 +91,10 @@ func TestChangesNeedTheToken(t *testing.T) {
 	s.produce(&kgo.Record{Topic: "orders", Value: []byte("a")})
 	s.commit("billing", "orders", 1)
 	form := url.Values{"name": {"orders"}, "before": {"0:1"}, "target": {"orders"}, "from": {"0:0"}, "to": {"0:1"}, "topic": {"orders"}, "offsets": {"0:0"}}
-	for _, action := range []string{"write", "send", "sending", "empty", "reset", "delete-group", "delete-offsets", "subject-settings"} {
+	for _, action := range []string{
+		"write", "send", "sending", "empty", "reset", "delete-group", "delete-offsets", "subject-settings",
+		"create-user", "delete-user", "create-acls", "delete-acl", "register",
+	} {
 		form.Set("token", s.token())
 		if resp, _ := s.request("POST", action, form, "Origin", "http://evil.example"); resp.StatusCode != http.StatusForbidden {
 			t.Errorf("%s: a foreign page gets the status %d, want 403", action, resp.StatusCode)

@@ -22,11 +22,36 @@ type site struct {
 	*testing.T
 	broker *kafkatest.Broker
 	client *kgo.Client
+
+	user, password string // empty unless the broker is secure; see as
 }
 
 func open(t *testing.T, options ...kafkatest.Option) *site {
 	b := kafkatest.Start(t, options...)
-	return &site{t, b, newClient(t, b)}
+	return &site{T: t, broker: b, client: newClient(t, b)}
+}
+
+// openSecure starts a broker as --secure does, and signs in as the user root, whom an ACL makes an administrator. The
+// Kafka client of the site is the super user.
+func openSecure(t *testing.T, options ...kafkatest.Option) *site {
+	options = append(options, kafkatest.User("root", "root-secret"), kafkatest.Allow("root", "alter", "cluster"))
+	b := kafkatest.Start(t, options...)
+	s := &site{T: t, broker: b, client: newClient(t, b, b.Client("admin")...)}
+	return s.as("root")
+}
+
+// as returns the site for another user, whose password is NAME-secret.
+func (s *site) as(user string) *site {
+	other := *s
+	other.user, other.password = user, user+"-secret"
+	return &other
+}
+
+func (s *site) origin() string {
+	if s.user != "" {
+		return "https://" + s.broker.Addr()
+	}
+	return "http://" + s.broker.Addr()
 }
 
 func newClient(t *testing.T, b *kafkatest.Broker, options ...kgo.Opt) *kgo.Client {
@@ -67,7 +92,7 @@ func (s *site) consumeOne(group, clientID string, options ...kgo.Opt) {
 // request sends a request. `headers` has the name and then the value of each header.
 func (s *site) request(method, page string, form url.Values, headers ...string) (*http.Response, string) {
 	s.Helper()
-	r, err := http.NewRequest(method, "http://"+s.broker.Addr()+"/console/"+page, strings.NewReader(form.Encode()))
+	r, err := http.NewRequest(method, s.origin()+"/console/"+page, strings.NewReader(form.Encode()))
 	if err != nil {
 		s.Fatal(err)
 	}
@@ -86,7 +111,12 @@ func (s *site) request(method, page string, form url.Values, headers ...string) 
 // send sends a request and returns the response with its body. It follows no redirects.
 func (s *site) send(r *http.Request) (*http.Response, string) {
 	s.Helper()
-	resp, err := http.DefaultTransport.RoundTrip(r)
+	transport := http.DefaultTransport
+	if s.user != "" {
+		r.SetBasicAuth(s.user, s.password)
+		transport = &http.Transport{TLSClientConfig: s.broker.TLS(), DisableKeepAlives: true}
+	}
+	resp, err := transport.RoundTrip(r)
 	if err != nil {
 		s.Fatal(err)
 	}

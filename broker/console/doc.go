@@ -9,6 +9,9 @@
 // JavaScript. Live updates use htmx 4.0.1, vendored in the assets directory. Most pages poll with GET and patch the
 // elements that changed; search and trace stream HTML fragments over a long-lived response (see stream.go).
 //
+// Every change goes through the Kafka protocol or the registry's REST API as the signed-in user, because that is where
+// the broker authorizes and audits it.
+//
 // GET requests have no side effects. All data is escaped by html/template, and the content security policy blocks
 // inline scripts (see guard.go). The caller must validate the Host header and choose which listeners serve the console.
 package console

@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"unicode"
@@ -20,6 +21,11 @@ type problem struct {
 }
 
 func (p problem) Error() string { return p.text }
+
+// invalidField returns the error for a form field that the user must correct.
+func invalidField(format string, args ...any) error {
+	return problem{http.StatusBadRequest, fmt.Sprintf(format, args...)}
+}
 
 // statusOf returns the HTTP status for an error.
 func statusOf(err error) int {

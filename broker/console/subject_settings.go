@@ -1,9 +1,7 @@
 package console
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"net/http"
 	"net/url"
 	"slices"
@@ -32,8 +30,8 @@ func (v *visit) subjectSettings(ctx context.Context) (*subjectSettingsPage, erro
 	if err != nil {
 		return nil, err
 	}
-	if v.console.Registry == nil {
-		return nil, problem{http.StatusConflict, "The schema registry is disabled on this broker. Change the subject in the registry that manages it."}
+	if err := needRegistry(v); err != nil {
+		return nil, err
 	}
 	v.title = s.Name + ", settings"
 	config, noConfig := s.all.Config(s.Name)
@@ -68,32 +66,16 @@ func changeSubjectSetting(ctx context.Context, v *visit) (any, error) {
 	if unset {
 		method = http.MethodDelete
 	}
-	body, _ := json.Marshal(map[string]string{page.Forms[i].Name: v.form.Get("value")}) // texts cannot fail
-	request, err := http.NewRequestWithContext(ctx, method, page.Forms[i].route+url.PathEscape(page.Name), bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	request.Header.Set("Content-Type", "application/json")
-	var answer registryAnswer
-	if v.console.Registry.ServeHTTP(&answer, request); answer.status < http.StatusBadRequest {
+	setting := page.Forms[i]
+	body := map[string]string{setting.Name: v.form.Get("value")}
+	err = v.callRegistry(ctx, method, setting.route+url.PathEscape(page.Name), body, nil)
+	if err == nil {
 		return redirect("subject", page.Name), nil
 	}
-	var refusal registry.Error
-	if err := json.Unmarshal(answer.Bytes(), &refusal); err != nil {
-		return nil, err
+	if statusOf(err) == http.StatusForbidden {
+		return nil, problem{http.StatusForbidden,
+			err.Error() + ". Changing a subject's settings requires the AlterConfigs permission on its topic."}
 	}
-	if answer.status == http.StatusForbidden {
-		return nil, problem{answer.status, refusal.Message + ". Changing a subject's settings requires the AlterConfigs permission on its topic."}
-	}
-	page.Error = refusal.Message
+	page.Error = err.Error()
 	return page, nil
 }
-
-// registryAnswer keeps a response, without its headers.
-type registryAnswer struct {
-	bytes.Buffer
-	status int
-}
-
-func (a *registryAnswer) Header() http.Header    { return http.Header{} }
-func (a *registryAnswer) WriteHeader(status int) { a.status = status }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"blumfeld/internal/lib/escape"
 	"blumfeld/internal/lib/units"
 )
 
@@ -54,7 +55,8 @@ func (o Options) parseTemplates() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
 		"counted": counted, "recordCount": recordCount, "mirrorOf": o.mirrorOf,
 		"number": number, "size": size, "plural": plural, "list": list, "time": formatTime, "camel": camel, "formats": allFormats,
-		"format": formatName, "version": versionAddress, "short": units.Short,
+		"format": formatName, "version": versionAddress, "short": units.Short, "aclID": aclID,
+		"printable": escape.Text, "hasRegistry": func() bool { return o.Registry != nil },
 	}).ParseFS(pages, "pages/*.html"))
 }
 

@@ -156,7 +156,7 @@ func streamTrace(_ context.Context, v *visit) (any, error) {
 	}
 	return live(func(ctx context.Context, send func(string, any) error) error {
 		return v.console.Trace(ctx, filter.wants, func(exchanges []Exchange, missed int64) error {
-			if err := tracing(v); err != nil { // the page can stay open for hours
+			if err := administrator(v); err != nil { // the page can stay open for hours
 				return err
 			}
 			rows := exchangeRows{Missed: missed}

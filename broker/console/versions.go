@@ -18,8 +18,9 @@ type versionPage struct {
 	*subject
 	versionRow
 	Schema     string
-	Contract   string // the metadata and the rules
-	Problem    string // why the schema cannot be parsed
+	Contract   string   // the metadata and the rules
+	Problem    string   // why the schema cannot be parsed
+	Warnings   []string // parts of the schema that have no effect
 	Uses       []registry.Reference
 	UsedBy     []registry.Entry
 	MoreUsedBy int
@@ -36,9 +37,11 @@ func readVersion(ctx context.Context, v *visit) (any, error) {
 		return nil, err
 	}
 	v.title = fmt.Sprintf("%s, version %d", s.Name, e.Version)
-	page := &versionPage{subject: s, versionRow: e, Schema: strings.Join(s.lines(e.Entry), "\n"), Contract: strings.Join(contractLines(e.Entry), "\n")}
-	if _, err := s.all.Parsed(e.Entry); err != nil {
+	page := &versionPage{subject: s, versionRow: e, Schema: strings.Join(s.all.lines(e.Entry), "\n"), Contract: strings.Join(contractLines(e.Entry), "\n")}
+	if parsed, err := s.all.Parsed(e.Entry); err != nil {
 		page.Problem = err.Error()
+	} else {
+		page.Warnings = parsed.Warnings()
 	}
 	for _, r := range e.References[:min(len(e.References), registry.MaxReferences)] {
 		r.Subject = registry.Qualify(registry.ContextOf(s.Name), r.Subject)
@@ -60,9 +63,9 @@ func (s *subject) version(field string) (versionRow, error) {
 }
 
 // lines returns a schema in one layout, however it is stored.
-func (s *subject) lines(e registry.Entry) []string {
+func (s *schemas) lines(e registry.Entry) []string {
 	if e.Type == "PROTOBUF" {
-		if parsed, err := s.all.Parsed(e); err == nil {
+		if parsed, err := s.Parsed(e); err == nil {
 			return prettyLines(parsed.Text())
 		}
 	}
@@ -106,7 +109,7 @@ func readDifference(ctx context.Context, v *visit) (any, error) {
 		for _, r := range e.References {
 			lines = append(lines, fmt.Sprintf("reference %q: subject %q, version %d", r.Name, r.Subject, r.Version))
 		}
-		return slices.Concat(lines, s.lines(e), contractLines(e))
+		return slices.Concat(lines, s.all.lines(e), contractLines(e))
 	}
 	lines := nearChanges(difference(whole(page.From.Entry), whole(page.To.Entry)))
 	for _, l := range lines {

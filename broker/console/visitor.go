@@ -54,9 +54,9 @@ func onGroup(op acl.Operation) rule {
 	return func(v *visit) error { return v.need(op, acl.Group(v.form.Get("name"))) }
 }
 
-// tracing is the rule for the trace, which shows the requests of all users about all resources. It requires the right to create ACLs: whoever
-// has it can give himself every other right.
-func tracing(v *visit) error { return v.need(acl.Alter, acl.Cluster()) }
+// administrator requires the permission to change users and ACLs, with which a user can obtain every other permission.
+// It therefore also protects the trace and the audit log, which show the requests of all users.
+func administrator(v *visit) error { return v.need(acl.Alter, acl.Cluster()) }
 
 // draining is the rule for the drain of a broker. The check for room needs the last two rights.
 func draining(v *visit) error {

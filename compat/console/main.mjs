@@ -1,4 +1,5 @@
 // Runs the suites one after the other, and prints a line for each test. Usage: main.mjs BLUMFELD CHROMIUM [SUITE…]
+import { access } from './access.mjs'
 import { attacks } from './attacks.mjs'
 import { brokers } from './brokers.mjs'
 import { markup } from './markup.mjs'
@@ -11,7 +12,7 @@ import { screenshots } from './screenshots.mjs'
 import { settings } from './settings.mjs'
 import { load, Suite } from './suite.mjs'
 
-const suites = { 'new-user': newUser, pages, records, schemas, settings, brokers, markup, network, attacks, screenshots }
+const suites = { 'new-user': newUser, pages, records, schemas, settings, access, brokers, markup, network, attacks, screenshots }
 const slow = ['attacks']
 const onlyByName = ['screenshots'] // this suite changes files of the repository, so it runs only if the arguments name it
 

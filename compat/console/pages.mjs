@@ -15,6 +15,9 @@ export const first = [
 // The tests do not open these addresses. `value` is a download, `tail` is a part of another page, and a form opens `sending`.
 const noPages = ['value', 'tail', 'sending']
 
+// Only a broker with users and ACLs links to these pages. The suite `access` checks them.
+const secured = ['delete-user', 'create-acls', 'delete-acl']
+
 export async function pages(suite) {
   const port = await suite.startBroker()
   await openShop(suite, port)
@@ -31,7 +34,9 @@ export async function pages(suite) {
     await tab.goto('clients')
     assert.equal(new Set(await tab.locator('#clients .name', { hasText: 'checkout' }).allInnerTexts()).size, 2)
   })
-  await suite.test('each page has a link', () => assert.deepEqual(routes().filter(name => !found.has(name) && !noPages.includes(name)), []))
+  await suite.test('each page has a link', () => {
+    assert.deepEqual(routes().filter(name => !found.has(name) && !noPages.includes(name)), secured)
+  })
 }
 
 // Follows the links from the first pages to all others. Returns a Map from the name of each page to one of its addresses.

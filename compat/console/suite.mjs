@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync } from 'node:fs'
+import { mkdtempSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname } from 'node:path'
 
@@ -66,6 +66,20 @@ export class Suite {
   async startBroker(...args) {
     const line = await this.#start(this.#blumfeld, ['--temporary', ...args])
     return Number(/^Blumfeld serves on \S+:(\d+)/.exec(line)[1])
+  }
+
+  // Starts a temporary broker with --secure. Returns its port and the password of the super user `admin`.
+  async startSecureBroker(...args) {
+    const line = await this.#start(this.#blumfeld, ['--temporary', '--secure', ...args])
+    const [, port, data] = /^Blumfeld serves on \S+:(\d+) .*data in (.+?);/.exec(line)
+    const [, password] = /^sasl\.password=(.*)$/m.exec(readFileSync(`${data}/client/librdkafka.properties`, 'utf8'))
+    return { port: Number(port), password }
+  }
+
+  // Opens a tab for a user of a secure broker. Chromium does not know the broker's certificate authority.
+  signIn(port, username, password, options) {
+    const baseURL = `https://localhost:${port}/console/`
+    return this.openTab(port, { baseURL, ignoreHTTPSErrors: true, httpCredentials: { username, password }, ...options })
   }
 
   // Starts a cluster of three. Each node has its port, and a function that kills it. The script `run` deletes the data.

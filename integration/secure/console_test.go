@@ -66,7 +66,10 @@ var statusWithoutRights = map[string]int{
 	"GET /grow": 403, "POST /grow": 403, "POST /download": 403, "GET /drain": 403, "POST /drain": 403,
 	"GET /schemas": 200, "GET /subjects": 403, "GET /subject": 403, "GET /schema": 403, "GET /difference": 403,
 	"GET /delete-offsets": 403, "POST /delete-offsets": 403, "GET /subject-settings": 403, "POST /subject-settings": 403,
-	"GET /trace": 403, "GET /exchanges": 403,
+	"GET /trace": 403, "GET /exchanges": 403, "GET /audit": 403,
+	"GET /create-user": 403, "POST /create-user": 403, "GET /delete-user": 403, "POST /delete-user": 403,
+	"GET /create-acls": 403, "POST /create-acls": 403, "GET /delete-acl": 403, "POST /delete-acl": 403,
+	"GET /register": 200, "POST /register": 200, // the form has the refusal
 }
 
 // Alice may read and write orders, and bob may only describe payroll. No route gives them more, even after admin has used it.
@@ -142,6 +145,9 @@ func testConsoleRoutes(t *testing.T, s *site) {
 			path += "unknown"
 		case pattern == "POST /create":
 			form.Set("name", "new")
+		case path == "/console/register":
+			form.Set("name", "new-value")
+			form.Set("schema", `"int"`)
 		case pattern == "POST /send":
 			form["from"], form["to"] = []string{"0:0"}, []string{"0:1"}
 		case pattern == "POST /empty":
