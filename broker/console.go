@@ -147,11 +147,12 @@ func (n *node) consoleUsers(
 			v.SeesSubject = func(subject string) bool { return schemas.Shows(user, subject) }
 		}
 
-		// Without security, the console connects to other brokers as a plain client, which older brokers also support.
-		// Otherwise it connects as this broker, on behalf of the user.
+		// The console connects to other brokers as this broker, on behalf of the user, so that they authorize and audit
+		// that user. Without security, it connects as a plain client while there may be older brokers.
 		_, dynamicListener := n.added.Load().Added(user.Listener)
 		secured := hasAuthorizer || n.doors[user.Listener] != nil
-		if dynamicListener || secured || n.controller.Image().Joined() {
+		image := n.controller.Image()
+		if dynamicListener || secured || image.Joined() || image.Format() >= metadata.Format7 {
 			v.DialOther = func(ctx context.Context, broker int32) (net.Conn, error) {
 				return peers.DialFor(ctx, broker, user)
 			}

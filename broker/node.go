@@ -30,8 +30,10 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/audit"
 	"blumfeld/internal/bucket"
 	"blumfeld/internal/fault/injector"
+	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/mirror/copier"
 	"blumfeld/internal/mirror/manager"
 	"blumfeld/internal/tier/identity"
@@ -93,6 +95,7 @@ type node struct {
 	mirrors *manager.Manager
 
 	// Health and diagnostics.
+	auditLog          *audit.Log // nil if it is disabled
 	ready             readiness
 	selfCheck         *selfcheck.Broker // nil on a controller-only node
 	links             *selfcheck.Links
@@ -150,6 +153,9 @@ func (n *node) start(ctx context.Context) (Started, error) {
 	}
 	n.Values = values
 
+	if err := n.openAuditLog(); err != nil {
+		return Started{}, err
+	}
 	if err := n.listen(ctx); err != nil {
 		return Started{}, err
 	}
@@ -197,6 +203,7 @@ func (n *node) listen(ctx context.Context) (err error) {
 		HasVoter:     n.HasVoter,
 		DiscardVoter: n.DiscardVoter,
 		NoRoom:       n.noRoom.Store,
+		AuditLog:     n.auditLog,
 	}
 	o.Values, err = cluster.LearnVoters(ctx, o)
 	if err != nil {
@@ -256,6 +263,7 @@ func (n *node) loadSecurity() error {
 		Certificates: n.certificates,
 		Reissue:      n.reissue(),
 		Image:        n.image,
+		AuditLog:     n.auditLog,
 		Now:          n.Now,
 		Logger:       n.Logger,
 	}.Shared()
@@ -404,12 +412,15 @@ func (n *node) newDeps(brokers *peer.Brokers) *api.Deps {
 		Config:              n.Values,
 		Policy:              n.Values.Policy(),
 		Audit:               api.NewAudit(n.Logger, n.Now),
+		AuditLog:            n.auditLog,
 		Controller:          n.controller,
+		Operations:          make(map[rpc.Op]rpc.Handler),
 		Meters:              quota.NewMeters(n.Values.QuotaWindow(), n.Values.MutationWindow()),
 		ResponseMaxBytes:    api.DefaultResponseMaxBytes,
 		LogLevel:            n.LogLevel,
 		Now:                 n.Now,
 	}
+	deps.ServeAuditLog()
 	n.cluster.Connect(deps, brokers)
 	n.connectAdminPorts(deps)
 	return deps

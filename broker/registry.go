@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 
 	"blumfeld/broker/api"
@@ -9,6 +10,7 @@ import (
 	"blumfeld/broker/peer"
 	"blumfeld/broker/registry"
 	"blumfeld/broker/server"
+	"blumfeld/broker/web"
 	"blumfeld/protocol"
 )
 
@@ -25,28 +27,29 @@ func (n *node) bindRegistry() error {
 	return nil
 }
 
-// addRegistry creates the schema registry. It initializes deps.Operations, so it must run before other extension RPCs
-// are registered.
+// addRegistry creates the schema registry.
 func (n *node) addRegistry(deps *api.Deps, brokers *peer.Brokers) *registry.Service {
 	s := registry.New(registry.Options{
-		NodeID:     deps.NodeID,
-		Values:     n.Values,
-		Controller: n.controller,
-		Store:      n.store,
-		Set:        deps.Partitions,
-		Brokers:    brokers,
-		Alone:      n.cluster.Alone,
-		VisitorOf:  server.VisitorOf,
-		Now:        n.Now,
-		Logger:     n.Logger,
+		NodeID:      deps.NodeID,
+		Values:      n.Values,
+		Controller:  n.controller,
+		Store:       n.store,
+		Set:         deps.Partitions,
+		Brokers:     brokers,
+		Alone:       n.cluster.Alone,
+		VisitorOf:   server.VisitorOf,
+		FromConsole: web.FromConsole,
+		AuditLog:    n.auditLog,
+		Now:         n.Now,
+		Logger:      n.Logger,
 		RightsOf: func(v protocol.Visitor) registry.Rights {
-			return new(deps.AccessOf(api.Identity{Principal: v.Principal}, v.Host))
+			return new(deps.AccessOf(api.Identity{Principal: v.Principal, HTTP: true}, v.Host))
 		},
 	})
 	n.parts.push(s.Close)
 	n.schemaBatches = s.Batches
 	deps.Schemas = s
-	deps.Operations = s.Operations()
+	maps.Copy(deps.Operations, s.Operations())
 	n.addReport(deps, s)
 	return s
 }

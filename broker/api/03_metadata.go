@@ -176,6 +176,7 @@ func autoCreate(ctx context.Context, d *Deps, r *Request, names []string) {
 		topics = append(topics, automaticTopic(d.Config, name))
 	}
 	results, revision := createTopicsInQuota(ctx, d, r, topics, false /* validateOnly */)
+	d.recordAutomaticTopics(r, results)
 	for _, res := range results {
 		if res.Err != nil && !errors.Is(res.Err, kerr.TopicAlreadyExists) {
 			d.Logger.Info("failed to auto-create topic", "topic", res.Name, "err", res.Err)

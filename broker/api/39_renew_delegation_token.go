@@ -39,6 +39,10 @@ func alterToken(ctx context.Context, d *Deps, r *Request, change tokenChange) (e
 		return 0, kerr.DelegationTokenAuthDisabled.Code
 	}
 
+	if r.auditing != nil {
+		r.auditing.resource = rules.Find(d.Controller.Image().Tokens().All(), change.hmac)
+	}
+
 	ctx, cancel := withDefaultTimeout(ctx, d)
 	defer cancel()
 	err := d.Controller.AlterToken(ctx, rules, change.hmac, func(t token.Token) (*token.Token, error) {

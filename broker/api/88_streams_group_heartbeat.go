@@ -322,6 +322,7 @@ func createStreamsTopics(ctx context.Context, d *Deps, r *Request, topics []stre
 
 	var reasons []string
 	results, revision := createTopicsInQuota(ctx, d, r, specs, false /* validateOnly */)
+	d.recordAutomaticTopics(r, results)
 	for _, res := range results {
 		if res.Err != nil && !errors.Is(res.Err, kerr.TopicAlreadyExists) {
 			d.Logger.Warn("failed to create Kafka Streams internal topic", "topic", res.Name, "err", res.Err)

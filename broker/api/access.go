@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/audit"
 	"blumfeld/security/acl"
 )
 
@@ -30,7 +31,7 @@ import (
 //   - Authenticated nodes bypass the ACLs. Without an authorizer, clients may do everything, except ClusterAction in a
 //     joined cluster (one formed with --join).
 //
-// ACL snapshots are immutable, so decisions need no lock. Logging a denial briefly takes Audit.mu, a leaf lock.
+// ACL snapshots are immutable, so decisions need no lock. Recording a denial briefly takes leaf locks.
 
 // Identity identifies the sender of a request. It is set by the connection.
 type Identity struct {
@@ -43,6 +44,8 @@ type Identity struct {
 	Node bool
 	// Page is true if the sender is this broker's web console.
 	Page bool
+	// HTTP is true if the sender uses the schema registry or another HTTP API.
+	HTTP bool
 
 	proxy *Proxy // set if another broker acts on behalf of the principal
 }
@@ -54,6 +57,9 @@ type Access struct {
 	client acl.Client
 	sender *Access // permissions of the proxying broker, if any; see Proxy
 	d      *Deps
+	// via is the interface for the audit events of denials. If it is empty, Check records none, because the request has
+	// more specific events.
+	via audit.Via
 }
 
 // AccessOf returns the permissions of a client that connects from host.
@@ -62,7 +68,7 @@ func (d *Deps) AccessOf(who Identity, host string) Access {
 	case who.Node, d.Policy == nil && !d.joined():
 		return Access{}
 	case d.Policy == nil:
-		return Access{client: acl.Client{Principal: who.Principal, Host: host}, d: d}
+		return Access{client: acl.Client{Principal: who.Principal, Host: host}, d: d, via: who.via()}
 	}
 	image := d.Controller.Image()
 	return Access{
@@ -71,7 +77,18 @@ func (d *Deps) AccessOf(who Identity, host string) Access {
 		client: acl.Client{Principal: who.Principal, Host: host},
 		d:      d,
 		sender: d.proxySenderAccess(who),
+		via:    who.via(),
 	}
+}
+
+// sentByBroker reports whether a request comes from another broker. On a listener shared with clients, a broker is
+// recognized by its software name together with the ClusterAction permission.
+func (d *Deps) sentByBroker(r *Request) bool {
+	if r.Node {
+		return true
+	}
+	access := d.AccessOf(r.Identity, r.ClientHost)
+	return r.Software.broker && access.May(acl.ClusterAction, acl.Cluster())
 }
 
 // unrestricted reports whether authorization can be skipped altogether.
@@ -128,6 +145,9 @@ func (a *Access) Check(op acl.Operation, r acl.Resource) error {
 		return a.sender.Check(op, r) // log the principal that is missing the permission
 	}
 	a.d.Audit.denied(a.client, op, r, decision)
+	if a.via != "" {
+		a.d.recordDenial(audit.Actor{Principal: a.client.Principal, Address: a.client.Host, Via: a.via}, op, r)
+	}
 	switch r.Type {
 	case acl.TopicType:
 		return kerr.TopicAuthorizationFailed
@@ -228,6 +248,9 @@ func (a *Access) topicByID(image *metadata.Image, op acl.Operation, id [16]byte)
 func serve(key, lowest, highest int16, allowed rule, handle func(context.Context, *Deps, *Request) Reply) API {
 	checked := func(ctx context.Context, d *Deps, r *Request) Reply {
 		r.Access = d.AccessOf(r.Identity, r.ClientHost)
+		if r.auditing != nil {
+			r.Access.via = ""
+		}
 		if !r.unrestricted() {
 			if err := allowed(r); err != nil {
 				return respond(denyRequest(r.Body, err))
@@ -237,6 +260,6 @@ func serve(key, lowest, highest int16, allowed rule, handle func(context.Context
 	}
 	return API{
 		Key: key, Min: lowest, Max: highest, Served: lowest, Kafka4Min: lowest,
-		Handle: checked, unchecked: handle,
+		Handle: audited(key, checked), unchecked: handle,
 	}
 }

@@ -133,6 +133,7 @@ func TestMatrixOfOperations(t *testing.T) {
 		rpc.TierPlacement: describers,
 		rpc.DescribeTier:  describers, rpc.FindMirror: describers, rpc.ReadStray: describers, rpc.ReportClientMetrics: describers,
 		rpc.ListStrays: describers, rpc.ReportEvidence: describers, rpc.ReportHealth: describers, rpc.DeleteStrays: {acl.Alter},
+		rpc.ReadAudit: {acl.Alter},
 	}
 	withBothPolicies(t, func(t *testing.T, open bool) {
 		f := newCallFixture(t)

@@ -41,6 +41,7 @@ type Request struct {
 	quotaUsage *quotaUsage    // nil if no client quotas apply
 	faults     *requestFaults // nil if no fault rule can match
 	call       *rpc.Call      // set only while an extension RPC is being authorized
+	auditing   *auditing      // nil unless the request's changes are recorded
 }
 
 // onControllerListener reports whether the request arrived on a controller listener.

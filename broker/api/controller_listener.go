@@ -47,6 +47,7 @@ func forControllerListener(a API) API {
 			if d.Policy == nil || r.Principal == acl.Anonymous {
 				d.Logger.Warn("access denied: the controller listener serves only nodes and users with ACLs",
 					"listener", r.Listener, "host", r.ClientHost, "err", rejection)
+				d.recordDenial(r.actor(), acl.ClusterAction, acl.Cluster())
 				return respond(denyRequest(r.Body, kerr.ClusterAuthorizationFailed))
 			}
 			view.Policy = &acl.Policy{SuperUsers: d.Policy.SuperUsers}

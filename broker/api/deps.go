@@ -18,6 +18,7 @@ import (
 	"blumfeld/controller/group"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/txn"
+	"blumfeld/internal/audit"
 	"blumfeld/internal/clientmetrics/collector"
 	"blumfeld/internal/doctor/evidence"
 	"blumfeld/internal/fault/injector"
@@ -53,6 +54,8 @@ type Deps struct {
 	Policy *acl.Policy
 	// Audit logs denials. It may be nil.
 	Audit *Audit
+	// AuditLog records administrative changes and denials. It may be nil.
+	AuditLog *audit.Log
 	// CheckNode returns an error if a client of a controller listener is not a node. It is nil if only nodes can
 	// connect.
 	CheckNode func(listener string, who Identity, host string) error
@@ -101,6 +104,8 @@ type Deps struct {
 
 	// AskController forwards a request to the active controller. It may be nil.
 	AskController func(ctx context.Context, in kmsg.Request) (kmsg.Response, error)
+	// AskVoter sends a request to a controller. It is nil on a single node.
+	AskVoter func(ctx context.Context, id int32, in kmsg.Request) (kmsg.Response, error)
 	// AskLeader sends a ListOffsets request to the partitions' leader. It is nil on a single node.
 	AskLeader func(ctx context.Context, broker int32, in *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, error)
 	// AskTxnCoordinator sends a request to another broker's transaction coordinator. It is nil on a single node.

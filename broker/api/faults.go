@@ -7,7 +7,6 @@ import (
 
 	"blumfeld/internal/fault"
 	"blumfeld/internal/fault/injector"
-	"blumfeld/security/acl"
 )
 
 // handleWithFaults attaches the matching fault rules to a request, for use by the hooks in fault_hooks.go. After the
@@ -64,18 +63,13 @@ type requestFaults struct {
 	connection *Account
 }
 
-// exemptFromFaults reports whether a request is part of the connection handshake or originates within the cluster. On a
-// listener shared with clients, a broker is recognized by its software name together with the ClusterAction permission.
+// exemptFromFaults reports whether a request is part of the connection handshake or originates within the cluster.
 func exemptFromFaults(d *Deps, r *Request) bool {
 	if key := kmsg.Key(r.Key); key == kmsg.ApiVersions || key == kmsg.SASLHandshake || key == kmsg.SASLAuthenticate {
 		return true
 	}
 	fromConsole := r.Page
-	if r.Node || fromConsole || r.onControllerListener() || r.proxy != nil {
-		return true
-	}
-	access := d.AccessOf(r.Identity, r.ClientHost)
-	return r.Software.broker && access.May(acl.ClusterAction, acl.Cluster())
+	return fromConsole || r.onControllerListener() || r.proxy != nil || d.sentByBroker(r)
 }
 
 // faultSender returns the client attributes that fault rules match on.

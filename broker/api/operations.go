@@ -60,6 +60,7 @@ func operations() map[rpc.Op]operation {
 		rpc.ProbeMirror:    {allowed: probesSource},
 
 		rpc.ReportClientMetrics: {allowed: hasAnyAccess},
+		rpc.ReadAudit:           {allowed: readsAudit},
 	}
 }
 
@@ -155,29 +156,30 @@ func serveCall(
 		return respond(build(nil, err))
 	}
 
-	permissions, err := d.authorizeCall(*r, c)
+	caller, err := d.authorizeCall(*r, c)
 	if err != nil {
 		return respond(build(nil, err))
 	}
 	c.Data = bytes.Clone(c.Data) // the connection reuses its buffer
 	return Reply{Wait: func(ctx context.Context) Reply {
-		result := rpc.Result(d.Operations[c.Op](ctx, c, &permissions))
-		return respond(build(result, nil))
+		result, data, err := d.Operations[c.Op](ctx, c, &caller.Access)
+		d.recordCall(c, caller.actor(), err)
+		return respond(build(rpc.Result(result, data, err), nil))
 	}}
 }
 
-// authorizeCall authorizes an RPC and returns the permissions to run it with. It takes the request by value, so that
-// request traces still show the original sender.
-func (d *Deps) authorizeCall(r Request, c rpc.Call) (Access, error) {
+// authorizeCall authorizes an RPC and returns the request with the identity and permissions to run it with. It takes
+// the request by value, so that request traces still show the original sender.
+func (d *Deps) authorizeCall(r Request, c rpc.Call) (*Request, error) {
 	op, ok := operations()[c.Op]
 	if !ok || c.Version < op.lowest || c.Version > op.highest || d.Operations[c.Op] == nil {
-		return Access{}, fmt.Errorf("node %d does not support version %d of operation %.64q: %w",
+		return nil, fmt.Errorf("node %d does not support version %d of operation %.64q: %w",
 			d.NodeID, c.Version, c.Op, kerr.UnsupportedVersion)
 	}
 	if c.For != nil { // the call is made on behalf of another user
 		p, err := d.newProxy(&r, *c.For)
 		if err != nil {
-			return Access{}, err
+			return nil, err
 		}
 		p.adopt(&r)
 	}
@@ -186,5 +188,5 @@ func (d *Deps) authorizeCall(r Request, c rpc.Call) (Access, error) {
 	// Handlers need the caller's identity even if there is no authorizer.
 	r.Access.client = acl.Client{Principal: r.Principal, Host: r.ClientHost}
 	err := op.allowed(d, &r)
-	return r.Access, err
+	return &r, err
 }

@@ -11,17 +11,28 @@ type Software struct {
 	name, version     string
 	minInitialDelayMs int32 // minimum delay of a group's initial rebalance
 	broker            bool  // the client claims to be a broker; callers must also check its permissions
+	// inspectsGroups is true once the client has listed or described groups, as tools do before they reset offsets.
+	inspectsGroups bool
 }
 
-// Learn records the client software from an ApiVersions request, and ignores other requests.
+// Learn records the client software from an ApiVersions request, and notes requests that only tools send.
 //
 // Deviation: the initial rebalance is always delayed for kafka-python 3. That client fetches topic metadata only 100 ms
 // after bootstrapping (retry_backoff_ms). If it becomes group leader before then, it assigns nothing and rejoins, and
 // if a poll times out during the rejoin, it never picks up its partitions. Kafka's default delay of 3 s masks the
 // problem.
 func (s *Software) Learn(request kmsg.Request) {
-	in, ok := request.(*kmsg.ApiVersionsRequest)
-	if !ok || in.ClientSoftwareName == "" {
+	switch in := request.(type) {
+	case *kmsg.ApiVersionsRequest:
+		s.learnName(in)
+	case *kmsg.ListGroupsRequest, *kmsg.DescribeGroupsRequest, *kmsg.ConsumerGroupDescribeRequest,
+		*kmsg.StreamsGroupDescribeRequest:
+		s.inspectsGroups = true
+	}
+}
+
+func (s *Software) learnName(in *kmsg.ApiVersionsRequest) {
+	if in.ClientSoftwareName == "" {
 		return
 	}
 	const maxBytes = 64

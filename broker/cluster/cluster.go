@@ -20,6 +20,7 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/internal/audit"
 	"blumfeld/security/certs"
 )
 
@@ -37,6 +38,7 @@ type Options struct {
 	// CheckTLS returns an error if the node cannot use the stores of a dynamic configuration.
 	CheckTLS func(config.Values) error
 	Doors    door.Doors
+	AuditLog *audit.Log          // records joining nodes; can be nil
 	NoRoom   func(brokers int64) // see balance.Options
 	// Image returns the newest metadata, or nil while the node has none.
 	Image func() *metadata.Image

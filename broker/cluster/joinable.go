@@ -63,7 +63,7 @@ func newJoinable(n node) *Joinable {
 	j.entrance.logger = j.gate.Logger()
 	j.entrance.service = &join.Service{
 		Keyring: k, Self: o.Self, Secret: o.Secret, Gift: o.Gift, Controller: j.started.Load, Clustered: j.clustered,
-		Network: n.opts.Network, Logger: j.gate.Logger(),
+		Network: n.opts.Network, AuditLog: n.opts.AuditLog, Logger: j.gate.Logger(),
 	}
 	j.seat = &seat{
 		node: &j.node, keyring: k, entrance: j.entrance, store: newSwitchStore(), started: make(chan struct{}),

@@ -122,6 +122,7 @@ func (m *Member) Connect(deps *api.Deps, brokers *peer.Brokers) {
 		deps.Observer = func() bool { return !m.votes() }
 	}
 	deps.AskController = m.askController
+	deps.AskVoter = m.askVoter
 	deps.Recent = m.controller.Sync
 	deps.AskTxnCoordinator, deps.AskLeader = brokers.AskTxnCoordinator, brokers.AskLeader
 	deps.BrokenLinks = m.brokenLinks

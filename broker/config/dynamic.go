@@ -32,6 +32,9 @@ func dynamicDef(key string) (*Def, bool) {
 	return listenerKey(key)
 }
 
+// LookupDynamic returns the definition of a key in a broker's dynamic configuration. The key may have a listener prefix.
+func LookupDynamic(key string) (*Def, bool) { return dynamicDef(key) }
+
 // dynamicUpdate returns how a key can change, or false for an unknown key.
 func dynamicUpdate(key string) (Update, bool) {
 	if d, ok := listenerKey(key); ok {

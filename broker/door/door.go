@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"blumfeld/broker/api"
+	"blumfeld/internal/audit"
 	"blumfeld/internal/lib/oserr"
 	"blumfeld/security/acl"
 	"blumfeld/security/certs"
@@ -39,6 +40,7 @@ type Door struct {
 	maxFrame     int32 // before the login
 	failureDelay time.Duration
 	now          func() time.Time
+	auditLog     *audit.Log
 	pending      pendingConns
 	batches      sync.Pool // for the writes of a TLSConn
 	failures     atomic.Int64
@@ -48,6 +50,16 @@ type Door struct {
 
 // CountFailedLogin notes that a TLS handshake has failed, or that a client's proof of its identity was refused.
 func (d *Door) CountFailedLogin() { d.failures.Add(1) }
+
+// RecordFailedLogin is CountFailedLogin for a Kafka client, and also adds the failure to the audit log.
+func (d *Door) RecordFailedLogin(nc net.Conn, cause error) {
+	d.CountFailedLogin()
+	host, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
+	if failure, ok := errors.AsType[*net.OpError](cause); ok {
+		cause = failure.Err // without the client's port, so that repetitions are aggregated
+	}
+	d.auditLog.Record(audit.FailedAuthentication(audit.Actor{Address: host, Via: audit.Kafka, Listener: d.listener}, cause))
+}
 
 // FailedLogins returns the number of these failures.
 func (d *Door) FailedLogins() int64 { return d.failures.Load() }
@@ -131,6 +143,9 @@ func (d *Door) admit(ctx context.Context, nc net.Conn, versions func(*api.Reques
 	if chains := secured.ConnectionState().VerifiedChains; len(chains) > 0 {
 		e.Identity.Principal, err = d.principalOf(chains[0][0])
 	}
+	if err != nil {
+		d.RecordFailedLogin(nc, err)
+	}
 	return e, err
 }
 
@@ -140,7 +155,7 @@ func (d *Door) shakeHands(nc net.Conn) (*TLSConn, error) {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || oserr.Is(err, syscall.ECONNRESET) || oserr.Is(err, syscall.EPIPE) {
 		return nil, errors.New("client disconnected during the TLS handshake: it may not trust the broker's certificate")
 	} else if err != nil {
-		d.CountFailedLogin()
+		d.RecordFailedLogin(nc, err)
 	}
 	if refused, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return nil, fmt.Errorf("client certificate %q rejected: %w", certs.Subject(refused.UnverifiedCertificates[0]), refused.Err)

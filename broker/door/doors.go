@@ -10,6 +10,7 @@ import (
 
 	"blumfeld/broker/config"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/audit"
 	"blumfeld/internal/kerberos"
 )
 
@@ -21,9 +22,10 @@ type Options struct {
 	// Reissue returns a certificate instead of a stored one that does not fit these hosts, or else nil. It can be nil.
 	Reissue func(stored *x509.Certificate, hosts ...string) *tls.Certificate
 	// Image returns the newest metadata, or nil while the node has none.
-	Image  func() *metadata.Image
-	Now    func() time.Time
-	Logger *slog.Logger
+	Image    func() *metadata.Image
+	AuditLog *audit.Log // can be nil
+	Now      func() time.Time
+	Logger   *slog.Logger
 
 	replays *kerberos.Replays // one for all listeners, or a login at one could be replayed at another
 }
@@ -62,7 +64,7 @@ func New(o Options) (Doors, error) {
 func newDoor(o Options, l config.Listener) (d *Door, err error) {
 	v := o.Values.ForListener(l.Name)
 	d = &Door{
-		listener: l.Name, now: o.Now, maxFrame: int32(config.SASLServerMaxReceiveSize.Of(v)),
+		listener: l.Name, now: o.Now, auditLog: o.AuditLog, maxFrame: int32(config.SASLServerMaxReceiveSize.Of(v)),
 		failureDelay: config.Millis(config.ConnectionFailedAuthenticationDelayMs.Of(v)),
 		certificates: o.Certificates.Sources[l.Name],
 		reissue:      o.reissueFor(l),

@@ -70,7 +70,7 @@ func (l *login) step(ctx context.Context, size int32) error {
 		return err
 	}
 	if l.session.Err() != nil {
-		l.CountFailedLogin()
+		l.RecordFailedLogin(l.nc, l.session.Err())
 		backoff.Sleep(ctx, l.failureDelay)
 	}
 	if len(response) > 0 {

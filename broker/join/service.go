@@ -21,6 +21,7 @@ import (
 	"blumfeld/broker/network"
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/audit"
 )
 
 // Service answers newcomers, and members that need a certificate or the roster.
@@ -33,9 +34,10 @@ type Service struct {
 	// Clustered is closed when this node can work with others. A single node begins that when its metadata has members.
 	Clustered <-chan struct{}
 	// Gift returns an opaque payload that is sent to a joining node along with its certificate. It can be nil.
-	Gift    func() ([]byte, error)
-	Network network.Network
-	Logger  *slog.Logger
+	Gift     func() ([]byte, error)
+	Network  network.Network
+	AuditLog *audit.Log // can be nil
+	Logger   *slog.Logger
 }
 
 // answerTime leaves the client time to read the answer.
@@ -55,7 +57,11 @@ func (s *Service) Serve(ctx context.Context, nc net.Conn, state tls.ConnectionSt
 	if json.NewDecoder(io.LimitReader(nc, maxRequest)).Decode(&in) != nil {
 		return
 	}
-	out, err := s.answer(ctx, in, state.PeerCertificates[0], hostOf(nc.RemoteAddr().String()))
+	from := hostOf(nc.RemoteAddr().String())
+	out, err := s.answer(ctx, in, state.PeerCertificates[0], from)
+	if in.Op == opJoin {
+		s.recordJoin(in.Self.NodeID, out.Grant, from, err)
+	}
 	if err != nil {
 		out = response{Refusal: err.Error(), Retry: !isPermanent(err), Evidence: out.Evidence}
 		if in.Op == opJoin && !out.Retry {
@@ -63,6 +69,23 @@ func (s *Service) Serve(ctx context.Context, nc net.Conn, state tls.ConnectionSt
 		}
 	}
 	json.NewEncoder(nc).Encode(out)
+}
+
+// recordJoin adds a join request to the audit log, unless the node is going to retry it.
+func (s *Service) recordJoin(id int32, granted *grant, from string, err error) {
+	if err != nil && !isPermanent(err) {
+		return
+	}
+	e := audit.Event{Action: "join", ResourceType: "broker", Actor: audit.Actor{Address: from, Via: audit.Join}}
+	if err != nil {
+		e.Result = audit.Denied
+		e.Error = err.Error()
+	} else {
+		e.Result = audit.Success
+		id = granted.NodeID
+	}
+	e.Resource = strconv.Itoa(int(id))
+	s.AuditLog.Record(e)
 }
 
 func hostOf(address string) string {

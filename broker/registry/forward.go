@@ -9,12 +9,14 @@ import (
 	"blumfeld/broker/peer"
 	"blumfeld/broker/registry/journal"
 	"blumfeld/broker/registry/rest"
+	"blumfeld/internal/audit"
 	"blumfeld/internal/kafka/rpc"
 )
 
 // forwarded is a write for the leader, which checks the rights of the visitor again.
 type forwarded struct {
 	Method, URI string
+	Actor       audit.Actor
 
 	rights      Rights
 	misdirected bool // this broker does not lead either
@@ -38,7 +40,7 @@ func (s *Service) Forward(r *http.Request, body []byte) (status int, response []
 		if err := s.copy.CatchUp(ctx, requestTimeout); err != nil { // it also shows that the leader is alive
 			return err
 		}
-		f := &forwarded{Method: r.Method, URI: r.URL.RequestURI(), rights: rights}
+		f := &forwarded{Method: r.Method, URI: r.URL.RequestURI(), Actor: s.actorOf(ctx), rights: rights}
 		_, at := s.copy.Newest()
 		if !at.Term.Exists() || at.Term.Leader == s.o.NodeID {
 			status, response, err = s.serveForwarded(ctx, f, body)

@@ -38,6 +38,9 @@ func (s *Service) serveWrite(ctx context.Context, c rpc.Call, rights rpc.Rights)
 	if err := json.Unmarshal(c.Args, f); err != nil {
 		return nil, nil, err
 	}
+	if c.For != nil { // older brokers send no Actor, and only this identity has been authorized
+		f.Actor = withVisitor(f.Actor, *c.For)
+	}
 	status, response, err := s.serveForwarded(ctx, f, c.Data)
 	return answer{Status: status}, response, err
 }

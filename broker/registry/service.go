@@ -19,6 +19,7 @@ import (
 	"blumfeld/broker/replica"
 	"blumfeld/controller"
 	"blumfeld/controller/store"
+	"blumfeld/internal/audit"
 	"blumfeld/protocol"
 	"blumfeld/protocol/batch"
 	"blumfeld/schema/registry"
@@ -35,9 +36,12 @@ type Options struct {
 	Alone      func() bool // there is no other node
 	// VisitorOf returns who has sent an HTTP request to this broker.
 	VisitorOf func(request context.Context) (protocol.Visitor, error)
-	RightsOf  func(protocol.Visitor) Rights
-	Now       func() time.Time
-	Logger    *slog.Logger
+	// FromConsole reports whether a console page has made the request. It can be nil.
+	FromConsole func(request context.Context) bool
+	RightsOf    func(protocol.Visitor) Rights
+	AuditLog    *audit.Log // can be nil
+	Now         func() time.Time
+	Logger      *slog.Logger
 }
 
 // requestTimeout is how long a read or a write waits for the cluster. It outlasts a failover.
@@ -69,7 +73,11 @@ func New(o Options) *Service {
 	s := &Service{o: o, large: make(chan struct{}, maxLarge), turn: make(chan struct{}, 1), floors: make(map[string]int)}
 	s.journal = journal.New(journal.Options{NodeID: o.NodeID, Controller: o.Controller, Set: o.Set, Alone: o.Alone, Fetch: s.fetch})
 	s.copy = journal.NewCopy(s.journal, registry.NewState, func(state *registry.State, r batch.Record) { state.Apply(r.Offset, r.Key, r.Value) })
-	s.handler = sync.OnceValue(func() *rest.Handler { return rest.New(s, s.access) })
+	s.handler = sync.OnceValue(func() *rest.Handler {
+		h := rest.New(s, s.access)
+		h.Audit = s.record
+		return h
+	})
 	return s
 }
 

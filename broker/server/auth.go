@@ -159,7 +159,7 @@ func (c *conn) checkReauthentication() error {
 	if session == nil || session.Err() == nil {
 		return nil
 	}
-	c.auth.handshaker.CountFailedLogin()
+	c.auth.handshaker.RecordFailedLogin(c.socket.nc, session.Err())
 	c.writer.flushIfIdle()
 	return session.Err()
 }

@@ -47,7 +47,8 @@ func (s *Server) accessOf(request context.Context) (*api.Access, error) {
 	if err != nil {
 		return nil, err
 	}
-	return new(s.opts.Deps.AccessOf(api.Identity{Principal: v.Principal}, v.Host)), nil
+	who := api.Identity{Principal: v.Principal, Page: web.FromConsole(request), HTTP: true}
+	return new(s.opts.Deps.AccessOf(who, v.Host)), nil
 }
 
 // DialFor opens an in-memory Kafka connection to this broker on behalf of the console user in ctx. The connection has

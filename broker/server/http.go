@@ -222,6 +222,7 @@ func (c *conn) httpSecurity(onRegistryAccess func()) web.Connection {
 		OnlyRegistry: c.onlyRegistry(),
 		Admitted:     func() { c.http.consoleAccess.Store(true) },
 		UsesRegistry: onRegistryAccess,
+		AuditLog:     c.server.opts.Deps.AuditLog,
 	}
 	if c.auth.session != nil {
 		security.Session = c.auth.session.Check

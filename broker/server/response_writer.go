@@ -84,6 +84,7 @@ func (w *responseWriter) send(waitCtx context.Context, p pendingResponse) error 
 			return w.respond(p)
 		}
 		if err := w.flush(); err != nil {
+			w.drop(p)
 			return err
 		}
 	}
@@ -149,6 +150,13 @@ func (w *responseWriter) releaseRequest(p pendingResponse) {
 	w.unreserved.Add(-p.request.Memory)
 }
 
+// drop discards a response because the connection has failed.
+func (w *responseWriter) drop(p pendingResponse) {
+	p.request.Abandon()
+	releaseRecords(p.reply)
+	w.releaseRequest(p)
+}
+
 // drain stops the writer goroutine after the last queued response and returns its error.
 func (w *responseWriter) drain() error {
 	if w.queue != nil {
@@ -171,8 +179,7 @@ func (w *responseWriter) writeLoop(waitCtx context.Context) {
 			unflushed = 0
 		}
 		if w.failure() != nil {
-			releaseRecords(p.reply)
-			w.releaseRequest(p)
+			w.drop(p)
 			w.markWritten(1)
 			continue
 		}

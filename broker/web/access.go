@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
+	"errors"
 	"net"
 	"net/http"
 	"net/netip"
@@ -161,8 +162,10 @@ func (a *access) admits(w http.ResponseWriter, r *http.Request) bool {
 	wait := a.wrong.check(a.wrong.attempt(clientOf(r), "", "", given), a.login.Now(), right)
 	switch {
 	case wait > 0:
+		recordFailedLogin(r, tooMany(wait))
 		delay(w, wait)
 	case !right:
+		recordFailedLogin(r, errors.New("incorrect console password"))
 		a.login.Warn("console authentication failed: wrong password", "peer", r.RemoteAddr)
 		challenge(w, "Wrong password.\n")
 	}

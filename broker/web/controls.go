@@ -44,5 +44,5 @@ func (a *access) serveControl(h http.Handler, rights Rights, w http.ResponseWrit
 	if c.Admitted != nil {
 		c.Admitted()
 	}
-	h.ServeHTTP(w, r.WithContext(ctx))
+	auditControl(h).ServeHTTP(w, r.WithContext(ctx))
 }

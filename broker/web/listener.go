@@ -3,6 +3,8 @@ package web
 import (
 	"context"
 	"time"
+
+	"blumfeld/internal/audit"
 )
 
 // Listener is the security of a listener. The zero value is PLAINTEXT.
@@ -38,6 +40,8 @@ type Connection struct {
 	UsesRegistry func()
 	// OnlyRegistry is true on the registry's own port.
 	OnlyRegistry bool
+	// AuditLog records failed authentication and the use of controls. It can be nil.
+	AuditLog *audit.Log
 }
 
 type connectionKey struct{}

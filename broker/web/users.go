@@ -69,6 +69,9 @@ func (l *logins) admit(w http.ResponseWriter, r *http.Request, listener string, 
 		challenge(w, "This page requires the user name and password of a SASL user on this listener, or a bearer token.\n")
 		return who, false
 	}
+	if err != nil && r.Context().Err() == nil {
+		recordFailedLogin(r, err)
+	}
 	if wait, ok := errors.AsType[tooMany](err); ok {
 		delay(w, time.Duration(wait))
 	} else if err != nil && r.Context().Err() == nil {

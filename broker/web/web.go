@@ -74,7 +74,7 @@ func NewHandler(o Options) http.Handler {
 	})
 	handleHealth(mux, o) // so that another method gets 405
 	mux.Handle("GET /metrics", access.protect(metricsHandler(o.Metrics, o.Rights)))
-	mux.Handle(consolePath, access.protect(http.StripPrefix(strings.TrimSuffix(consolePath, "/"), o.Console)))
+	mux.Handle(consolePath, markConsole(access.protect(http.StripPrefix(strings.TrimSuffix(consolePath, "/"), o.Console))))
 	return AddHealth(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c := connectionOf(r.Context()); o.listener(c.Listener).TLS && !c.Encrypted {
 			plain(w, http.StatusBadRequest, "This Kafka broker port (Blumfeld) requires TLS. Use https:// instead of http://.\n")

@@ -21,7 +21,7 @@ import (
 func Command(c *call.Call) *cobra.Command {
 	return call.Family("cluster", "Inspect and manage brokers and controllers",
 		statusCommand(c), configCommand(c), balanceCommand(c), drainCommand(c), moveCommand(c), dirsCommand(c), electCommand(c), featuresCommand(c),
-		transactionsCommand(c), controllersCommand(c), unregisterCommand(c), straysCommand(c))
+		transactionsCommand(c), controllersCommand(c), unregisterCommand(c), straysCommand(c), auditCommand(c))
 }
 
 // run returns the RunE of a command that needs the cluster.

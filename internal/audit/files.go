@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"blumfeld/logstore/vfs"
 )
@@ -25,10 +26,11 @@ const (
 // files are the files of one stream, such as changes-000001.jsonl. Only the highest-numbered one grows. They keep no
 // state in memory, so an operator can delete any of them at any time.
 type files struct {
-	fs     vfs.FS
-	dir    string
-	name   string
-	budget int64 // bytes for all files
+	fs      vfs.FS
+	dir     string
+	name    string
+	budget  int64 // bytes for all files
+	reserve int64 // bytes to leave free on the file system
 }
 
 func (f files) fileBytes() int64 { return min(f.budget/minFiles, maxFileBytes) }
@@ -66,6 +68,9 @@ func (f files) append(lines []byte) (rest []byte, err error) {
 		}
 		numbers = []int{1}
 	}
+	if err := f.checkSpace(); err != nil {
+		return lines, err
+	}
 
 	for {
 		newest := numbers[len(numbers)-1]
@@ -88,6 +93,14 @@ func (f files) makeDir() error {
 		return err
 	}
 	return f.fs.SyncDir(filepath.Dir(f.dir))
+}
+
+func (f files) checkSpace() error {
+	space, err := f.fs.Space(f.dir)
+	if err == nil && space.Known() && space.Available < f.reserve {
+		return fmt.Errorf("%s: only %d bytes are free: %w", f.dir, space.Available, syscall.ENOSPC)
+	}
+	return nil
 }
 
 // appendTo appends as many lines as fit in a file, and returns their size.

@@ -21,6 +21,13 @@ const (
 	retryInterval = time.Second
 )
 
+// The free space that each stream leaves for the metadata store, which stops the node if it cannot write. Partition logs
+// leave 64 MiB. Changes may use some of that, because they include the deletions that free the disk.
+const (
+	changesReserve    = 32 << 20
+	aggregatedReserve = 64 << 20
+)
+
 // Options configure a Log.
 type Options struct {
 	FS     vfs.FS
@@ -58,8 +65,8 @@ type stream struct {
 // Open returns a Log without accessing the disk. The caller must call Close.
 func Open(o Options) *Log {
 	l := &Log{opts: o, wake: make(chan struct{}, 1), reading: make(chan struct{}, 1), flushed: make(chan struct{})}
-	l.changes.files = files{fs: o.FS, dir: o.Dir, name: "changes", budget: o.Bytes / 2}
-	l.aggregated.files = files{fs: o.FS, dir: o.Dir, name: "aggregated", budget: o.Bytes / 2}
+	l.changes.files = files{fs: o.FS, dir: o.Dir, name: "changes", budget: o.Bytes / 2, reserve: changesReserve}
+	l.aggregated.files = files{fs: o.FS, dir: o.Dir, name: "aggregated", budget: o.Bytes / 2, reserve: aggregatedReserve}
 	l.stop = background.Go(l.writeLoop)
 	return l
 }

@@ -23,6 +23,11 @@ type call struct {
 	args    []string // the segments of the path that the route leaves open
 	query   url.Values
 	body    []byte
+
+	// For the audit log.
+	action     string // of the route
+	changed    bool   // the last decision had records
+	registered registry.Entry
 }
 
 func (c *call) readBody(w http.ResponseWriter) (err error) {
@@ -179,7 +184,7 @@ func (c *call) stopAfter(limit time.Duration) func() error {
 
 // write runs a decision that needs no new id, and returns its result.
 func write[T any](c *call, decide func(*registry.State) (T, registry.Change, error)) (result T, err error) {
-	err = c.backend.Write(c.r.Context(), func(s *registry.State, _ registry.Floor) (change registry.Change, err error) {
+	err = c.store(func(s *registry.State, _ registry.Floor) (change registry.Change, err error) {
 		result, change, err = decide(s)
 		return change, err
 	})

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"blumfeld/internal/audit"
 	"blumfeld/schema/registry"
 )
 
@@ -70,6 +71,9 @@ type Access func(action Action, subject string) bool
 
 // Handler serves the routes.
 type Handler struct {
+	// Audit, if set, is called before the response to each request that has changed the registry or failed to.
+	Audit func(*http.Request, audit.Event)
+
 	backend Backend
 	access  func(*http.Request) Access
 	routes  []route
@@ -78,7 +82,7 @@ type Handler struct {
 
 // New returns a Handler. `access` returns the rights of the caller of a request, who has logged in already.
 func New(backend Backend, access func(*http.Request) Access) *Handler {
-	return &Handler{backend, access, routes(), make(chan struct{}, maxParsing)}
+	return &Handler{backend: backend, access: access, routes: routes(), parsing: make(chan struct{}, maxParsing)}
 }
 
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -87,6 +91,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		c.query = r.URL.Query()
 	}
 	result, err := c.serve(w)
+	if e, ok := c.event(result, err); ok && h.Audit != nil {
+		h.Audit(r, e)
+	}
 	if errors.Is(err, ErrNotLeader) {
 		var status int
 		var answer []byte

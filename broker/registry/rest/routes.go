@@ -14,13 +14,20 @@ type route struct {
 	method string
 	path   []string // "*" matches any segment
 	serve  func(*call) (any, error)
+	action string // in the audit log; empty if the route changes nothing
 }
+
+const (
+	actionSetMode       = "set-mode"
+	actionDeleteContext = "delete-context"
+)
 
 func routes() []route {
 	var all []route
-	add := func(method, path string, serve func(*call) (any, error)) {
-		all = append(all, route{method, strings.Fields(strings.ReplaceAll(path, "/", " ")), serve})
+	addChange := func(action, method, path string, serve func(*call) (any, error)) {
+		all = append(all, route{method, strings.Fields(strings.ReplaceAll(path, "/", " ")), serve, action})
 	}
+	add := func(method, path string, serve func(*call) (any, error)) { addChange("", method, path, serve) }
 	add("GET", "/schemas/ids/*", (*call).schemaByID)
 	add("GET", "/schemas/ids/*/schema", (*call).textByID)
 	add("GET", "/schemas/ids/*/subjects", (*call).subjectsByID)
@@ -31,26 +38,26 @@ func routes() []route {
 	add("GET", "/schemas", (*call).listSchemas)
 	add("GET", "/subjects", (*call).listSubjects)
 	add("POST", "/subjects/*", (*call).lookup)
-	add("DELETE", "/subjects/*", (*call).deleteSubject)
+	addChange("delete", "DELETE", "/subjects/*", (*call).deleteSubject)
 	add("GET", "/subjects/*/metadata", (*call).withMetadata)
 	add("GET", "/subjects/*/versions", (*call).listVersions)
-	add("POST", "/subjects/*/versions", (*call).register)
+	addChange("register", "POST", "/subjects/*/versions", (*call).register)
 	add("GET", "/subjects/*/versions/*", (*call).getVersion)
-	add("DELETE", "/subjects/*/versions/*", (*call).deleteVersion)
+	addChange("delete-version", "DELETE", "/subjects/*/versions/*", (*call).deleteVersion)
 	add("GET", "/subjects/*/versions/*/schema", (*call).getText)
 	add("GET", "/subjects/*/versions/*/referencedby", (*call).referencedBy)
 	add("POST", "/compatibility/subjects/*/versions", (*call).test)
 	add("POST", "/compatibility/subjects/*/versions/*", (*call).test)
 	for _, subject := range []string{"", "/*"} {
 		add("GET", "/config"+subject, (*call).getConfig)
-		add("PUT", "/config"+subject, (*call).setConfig)
-		add("DELETE", "/config"+subject, (*call).deleteConfig)
+		addChange("alter-configs", "PUT", "/config"+subject, (*call).setConfig)
+		addChange("delete-configs", "DELETE", "/config"+subject, (*call).deleteConfig)
 		add("GET", "/mode"+subject, (*call).getMode)
-		add("PUT", "/mode"+subject, (*call).setMode)
-		add("DELETE", "/mode"+subject, (*call).deleteMode)
+		addChange(actionSetMode, "PUT", "/mode"+subject, (*call).setMode)
+		addChange("delete-mode", "DELETE", "/mode"+subject, (*call).deleteMode)
 	}
 	add("GET", "/contexts", (*call).listContexts)
-	add("DELETE", "/contexts/*", (*call).deleteContext)
+	addChange(actionDeleteContext, "DELETE", "/contexts/*", (*call).deleteContext)
 	// Serializers ask which subject belongs to their topic. With no association, they use the topic's name.
 	add("GET", "/associations/resources/*", constant("[]"))
 	add("GET", "/associations/resources/*/*", constant("[]"))
@@ -96,6 +103,7 @@ func (c *call) serve(w http.ResponseWriter) (any, error) {
 				c.args = append(c.args, path[i])
 			}
 		}
+		c.action = r.action
 		if err := c.readBody(w); err != nil {
 			return nil, err
 		}

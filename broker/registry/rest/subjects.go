@@ -201,7 +201,8 @@ func (c *call) register() (any, error) {
 		return nil, nil
 	})
 	if err == nil && decide != nil {
-		err = c.backend.Write(c.r.Context(), decide)
+		err = c.store(decide)
+		c.registered = e
 	}
 	if err != nil {
 		return nil, err
