@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,6 +13,7 @@ import (
 	"blumfeld/cli/call"
 	"blumfeld/cli/terminal"
 	"blumfeld/internal/lib/units"
+	"blumfeld/internal/retention"
 )
 
 type alteration struct {
@@ -64,7 +64,7 @@ func (o *alteration) run(ctx context.Context, a *call.Admin, args []string) erro
 	if err != nil {
 		return err
 	}
-	if risky := shortening(before, changes); len(risky) > 0 && !o.c.Yes {
+	if risky := retention.Shortening(before, changes); len(risky) > 0 && !o.c.Yes {
 		if err := o.confirm(ctx, a, topics[0], changes, risky); err != nil {
 			return suggest(err, values)
 		}
@@ -138,43 +138,4 @@ func printChanges(out *terminal.Terminal, changes []altered) error {
 		table.Row(change.Name, change.Old, change.New)
 	}
 	return table.Flush()
-}
-
-// shortening returns the keys whose change can shorten the life of records. The value that replaces an unset key is unknown, so it counts as
-// the worst one.
-func shortening(before admin.Settings, changes []admin.Change) (keys []string) {
-	changes = slices.DeleteFunc(slices.Clone(changes), func(c admin.Change) bool { return c.Value == nil && !c.Old.Own }) // no effect
-	deletes, compacts := before.HasPolicy("delete"), before.HasPolicy("compact")
-	for _, c := range changes {
-		if c.Old.Name == config.TopicCleanupPolicy.Name() {
-			deletes, compacts = c.Value == nil || strings.Contains(*c.Value, "delete"), c.Value == nil || strings.Contains(*c.Value, "compact")
-		}
-	}
-	for _, c := range changes {
-		shortens := false
-		switch c.Old.Name {
-		case config.TopicCleanupPolicy.Name():
-			shortens = deletes && !before.HasPolicy("delete") || compacts && !before.HasPolicy("compact")
-		case config.TopicRetentionMs.Name(), config.TopicRetentionBytes.Name():
-			shortens = deletes && lowers(c)
-		case config.TopicRemoteStorageEnable.Name():
-			shortens = c.Old.Value == "true" && (c.Value == nil || !strings.EqualFold(strings.TrimSpace(*c.Value), "true"))
-		case config.TopicMinCompactionLagMs.Name(), config.TopicDeleteRetentionMs.Name():
-			shortens = compacts && lowers(c)
-		}
-		if shortens {
-			keys = append(keys, c.Old.Name)
-		}
-	}
-	return keys
-}
-
-// lowers reports whether a change can lower a limit. A negative value is no limit.
-func lowers(c admin.Change) bool {
-	if c.Value == nil {
-		return true
-	}
-	old, _ := strconv.ParseInt(c.Old.Value, 10, 64)
-	limit, _ := strconv.ParseInt(strings.TrimSpace(*c.Value), 10, 64) // the broker refuses what is no number
-	return limit >= 0 && (old < 0 || limit < old)
 }

@@ -1,4 +1,4 @@
-package topic
+package retention
 
 import (
 	"strings"
@@ -36,7 +36,7 @@ func TestShortening(t *testing.T) {
 			}
 			changes = append(changes, change)
 		}
-		if got := strings.Join(shortening(before, changes), " "); got != tc.want {
+		if got := strings.Join(Shortening(before, changes), " "); got != tc.want {
 			t.Errorf("%s with the policy %s: got %q, want %q", tc.changes, tc.policy, got, tc.want)
 		}
 	}
