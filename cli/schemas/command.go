@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"blumfeld/cli/call"
+	"blumfeld/cli/internal/registryclient"
 )
 
 // Command returns the command `schema`.
@@ -20,7 +21,7 @@ func Command(c *call.Call) *cobra.Command {
 // withRegistry completes a command whose first operand, if it has one, is a subject.
 func withRegistry(c *call.Call, cmd *cobra.Command, run func(ctx context.Context, r *client, args []string) error) *cobra.Command {
 	var urls string
-	addRegistryFlag(cmd, &urls)
+	registryclient.AddFlag(cmd, &urls)
 	cmd.RunE = c.Run(func(ctx context.Context, args []string) error {
 		if len(args) > 0 && (args[0] == "" || args[0] == "." || args[0] == "..") { // these would lead to another path
 			return call.Errorf(call.Usage, "invalid subject name %q", args[0]).Try("The subject for a topic's values is TOPIC-value.")

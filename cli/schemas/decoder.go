@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"blumfeld/cli/call"
+	"blumfeld/cli/internal/registryclient"
 	"blumfeld/schema"
 	"blumfeld/schema/codec"
 )
@@ -40,7 +41,7 @@ type Decoder struct {
 func (d *Decoder) AddFlags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&d.raw, "raw", false, "print raw bytes, even if the topic has a schema")
 	cmd.Flags().BoolVar(&d.all, "decode", false, "decode every record that has a schema ID, even if the subjects TOPIC-key and TOPIC-value do not exist")
-	addRegistryFlag(cmd, &d.urls)
+	registryclient.AddFlag(cmd, &d.urls)
 	cmd.MarkFlagsMutuallyExclusive("raw", "decode")
 }
 

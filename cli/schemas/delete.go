@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"blumfeld/cli/call"
+	"blumfeld/cli/internal/registryclient"
 	"blumfeld/cli/terminal"
 	"blumfeld/schema/registry"
 )
@@ -51,7 +52,7 @@ func deleteCommand(c *call.Call) *cobra.Command {
 		}
 		// A registry deletes permanently only what is deleted already.
 		err = remove(sr.SoftDelete)
-		if code := codeOf(err); *permanent && (err == nil || code == registry.SubjectSoftDeleted || code == registry.VersionSoftDeleted) {
+		if code := registryclient.CodeOf(err); *permanent && (err == nil || code == registry.SubjectSoftDeleted || code == registry.VersionSoftDeleted) {
 			if err = remove(sr.HardDelete); err != nil {
 				err = fmt.Errorf("soft delete succeeded, but permanent delete failed: %w", r.explain(err))
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"blumfeld/cli/call"
+	"blumfeld/cli/internal/registryclient"
 	"blumfeld/schema"
 	"blumfeld/schema/codec"
 	"blumfeld/schema/registry"
@@ -48,7 +49,7 @@ func (e *Encoder) AddFlags(cmd *cobra.Command) {
 	flags.StringVar(&e.value.message, "message", "", "Protobuf message `NAME` for values; defaults to the first message in the schema")
 	flags.StringVar(&e.key.message, "key-message", "", "Protobuf message `NAME` for keys")
 	flags.BoolVar(&e.inHeader, "id-in-header", false, "put the schema GUID in a header instead of prefixing the key or value with the schema ID")
-	addRegistryFlag(cmd, &e.urls)
+	registryclient.AddFlag(cmd, &e.urls)
 	for _, name := range []string{"value-schema", "key-schema", "message", "key-message", "id-in-header"} {
 		cmd.MarkFlagsMutuallyExclusive("raw", name)
 	}

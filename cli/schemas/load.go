@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"blumfeld/cli/call"
+	"blumfeld/cli/internal/registryclient"
 	"blumfeld/schema"
 	"blumfeld/schema/registry"
 )
@@ -50,7 +51,7 @@ func (r *client) ofRecord(ctx context.Context, subject string, id schema.ID) (sr
 		return r.byID(ctx, id)
 	}
 	s, err := r.byID(sr.WithParams(ctx, sr.Subject(subject)), id)
-	if codeOf(err).Status() == http.StatusNotFound && registry.ContextOf(subject) == registry.DefaultContext { // the topic can have other subjects
+	if registryclient.CodeOf(err).Status() == http.StatusNotFound && registry.ContextOf(subject) == registry.DefaultContext { // the topic can have other subjects
 		subject = ""
 		s, err = r.byID(ctx, id)
 	}
@@ -125,8 +126,8 @@ const (
 
 // isFinal reports whether an error is about one schema, and not about the registry.
 func isFinal(err error) bool {
-	status := codeOf(err).Status()
-	return errors.Is(err, errUnusable) || errors.Is(err, errAbsent) || status == http.StatusNotFound || status == http.StatusForbidden
+	status := registryclient.CodeOf(err).Status()
+	return errors.Is(err, errUnusable) || errors.Is(err, registryclient.ErrAbsent) || status == http.StatusNotFound || status == http.StatusForbidden
 }
 
 func (c *cache) get(ctx context.Context, r *client, u use) (*schema.Schema, error) {
@@ -164,14 +165,14 @@ func (r *client) ofTopic(ctx context.Context, subject string) (*sr.SubjectSchema
 		hidden = code == kerr.TopicAuthorizationFailed.Code
 	}
 	s, err := r.SchemaByVersion(ctx, subject, latest)
-	switch code := codeOf(err); {
+	switch code := registryclient.CodeOf(err); {
 	case err == nil:
 		return &s, nil
 	case code == registry.SubjectNotFound, code == registry.VersionNotFound:
 		return nil, nil
 	case code == registry.Forbidden && !r.foreign: // then the broker also refuses the topic itself
 		return nil, nil
-	case errors.Is(err, errAbsent):
+	case errors.Is(err, registryclient.ErrAbsent):
 		if !hidden {
 			r.call.Notef("Warning: the brokers have no schema registry, so %s was not looked up. See --registry and --raw.\n", subject)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"blumfeld/cli/call"
+	"blumfeld/cli/internal/registryclient"
 	"blumfeld/schema"
 	"blumfeld/schema/registry"
 )
@@ -32,7 +33,7 @@ func registerCommand(c *call.Call) *cobra.Command {
 		if err == nil && added.Version == 0 { // older registries answer only with the id
 			added, err = r.LookupSchema(from.params(ctx), subject, s)
 		}
-		if codeOf(err) == registry.InvalidSchema {
+		if registryclient.CodeOf(err) == registry.InvalidSchema {
 			return &call.Error{Code: call.Failed, Err: err, Remedy: from.hint(s)}
 		}
 		if err != nil {
@@ -71,7 +72,7 @@ func checkCommand(c *call.Call) *cobra.Command {
 			return err
 		}
 		warn(c, s)
-		if _, err := r.SubjectVersions(ctx, subject); codeOf(err) == registry.SubjectNotFound { // a misspelt subject would pass unnoticed
+		if _, err := r.SubjectVersions(ctx, subject); registryclient.CodeOf(err) == registry.SubjectNotFound { // a misspelt subject would pass unnoticed
 			c.Notef("Subject %s does not exist, so there is nothing to compare with.\n", subject)
 		}
 		err = c.Print(struct {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"blumfeld/cli/call"
+	"blumfeld/cli/internal/registryclient"
 	"blumfeld/cli/terminal"
 	"blumfeld/schema/registry"
 )
@@ -103,7 +104,7 @@ func (s *setting) run(ctx context.Context, r *client, args []string) error {
 		now = map[string]any{s.field: value} // the right to change does not include the right to read
 	}
 	if !registry.IsScope(subject) { // a misspelt subject would pass unnoticed
-		if _, err := r.SubjectVersions(ctx, subject); codeOf(err) == registry.SubjectNotFound {
+		if _, err := r.SubjectVersions(ctx, subject); registryclient.CodeOf(err) == registry.SubjectNotFound {
 			r.call.Notef("Subject %s has no schema yet.\n", subject)
 		}
 	}
@@ -122,7 +123,7 @@ func (s *setting) set(ctx context.Context, r *client, path, value string) error 
 		ctx = sr.WithParams(ctx, sr.Force)
 	}
 	err := r.Do(ctx, http.MethodPut, path, map[string]string{s.name: value}, new(any))
-	if codeOf(err) == registry.NotPermitted {
+	if registryclient.CodeOf(err) == registry.NotPermitted {
 		return call.Errorf(call.Failed, "%v", err).Try("See blumfeld schema mode --help.")
 	}
 	return err
@@ -132,7 +133,7 @@ func (s *setting) set(ctx context.Context, r *client, path, value string) error 
 func (s *setting) remove(ctx context.Context, r *client, path string) error {
 	var own map[string]any
 	err := r.Do(ctx, http.MethodGet, path, nil, &own)
-	if code := codeOf(err); code == registry.ConfigNotFound || code == registry.ModeNotFound || code == registry.SubjectNotFound {
+	if code := registryclient.CodeOf(err); code == registry.ConfigNotFound || code == registry.ModeNotFound || code == registry.SubjectNotFound {
 		return nil
 	}
 	if delete(own, s.field); err == nil && len(own) > 0 && s.route == "/config" {

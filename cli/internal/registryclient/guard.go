@@ -1,4 +1,4 @@
-package schemas
+package registryclient
 
 import (
 	"context"
@@ -22,8 +22,8 @@ const (
 	maxAttempts = 4
 )
 
-// errAbsent means that the brokers speak Kafka's protocol, but not that of a registry.
-var errAbsent = errors.New("the broker has no schema registry: it is Apache Kafka or an older Blumfeld version, or its registry is disabled")
+// ErrAbsent means that the brokers speak Kafka's protocol, but not that of a registry.
+var ErrAbsent = errors.New("the broker has no schema registry: it is Apache Kafka or an older Blumfeld version, or its registry is disabled")
 
 // notEntered is an error before a request was sent.
 type notEntered struct{ error }
@@ -52,9 +52,9 @@ type guard struct {
 func (g *guard) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := g.send(r)
 	if _, down := errors.AsType[notEntered](err); down && g.absent && !g.expected && r.Context().Err() == nil {
-		return nil, errAbsent // the client reports only the error of the last seed
+		return nil, ErrAbsent // the client reports only the error of the last seed
 	}
-	if errors.Is(err, errAbsent) {
+	if errors.Is(err, ErrAbsent) {
 		if g.absent = true; g.expected {
 			return nil, fmt.Errorf("%s has no schema registry, and the other brokers did not respond", r.URL.Host)
 		}
@@ -69,7 +69,7 @@ func (g *guard) send(r *http.Request) (*http.Response, error) {
 		if err == nil {
 			if response.StatusCode < 500 && !strings.Contains(response.Header.Get("Content-Type"), "schemaregistry") {
 				response.Body.Close()
-				return nil, errAbsent
+				return nil, ErrAbsent
 			}
 			g.expected = true
 			g.call.FoundRegistry()
@@ -80,7 +80,7 @@ func (g *guard) send(r *http.Request) (*http.Response, error) {
 		}
 		slow := errors.Is(err, context.DeadlineExceeded)
 		if !slow && !g.expected && g.isKafka(ctx, r.URL.Host) { // it closes the connection
-			return nil, errAbsent
+			return nil, ErrAbsent
 		}
 		if slow || r.Method != http.MethodGet || attempt == maxAttempts || !pause.Wait(ctx) {
 			g.expected = true
