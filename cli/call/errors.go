@@ -26,7 +26,7 @@ const (
 	Unreachable Code = 3
 	// The topic, partition, group, schema, user, ACL, quota, mirror or profile does not exist.
 	NotFound Code = 4
-	// `cluster status`, `doctor` or `mirror status` found a problem.
+	// `cluster status`, `doctor` or `mirror status` found a problem, or `cluster apply --dry-run` found drift.
 	Unwell Code = 5
 	// TLS, authentication or authorization failed, or `acl check` found that the operation is denied.
 	Denied Code = 6

@@ -21,7 +21,8 @@ import (
 func Command(c *call.Call) *cobra.Command {
 	return call.Family("cluster", "Inspect and manage brokers and controllers",
 		statusCommand(c), configCommand(c), balanceCommand(c), drainCommand(c), moveCommand(c), dirsCommand(c), electCommand(c), featuresCommand(c),
-		transactionsCommand(c), controllersCommand(c), unregisterCommand(c), straysCommand(c), auditCommand(c))
+		transactionsCommand(c), controllersCommand(c), unregisterCommand(c), straysCommand(c), auditCommand(c),
+		applyCommand(c), exportCommand(c))
 }
 
 // run returns the RunE of a command that needs the cluster.

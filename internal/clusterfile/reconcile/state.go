@@ -1,0 +1,89 @@
+package reconcile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"blumfeld/internal/clusterfile"
+	"blumfeld/internal/clusterfile/plan"
+)
+
+// readState sends no request for a section that the file lacks, so the caller needs no permissions for it.
+func (r *Run) readState(ctx context.Context, file *clusterfile.File) (*plan.State, error) {
+	s, state := r.session, new(plan.State)
+	err := s.readBrokers(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	if len(file.ACLs) > 0 || len(file.Users) > 0 {
+		if state.Access, err = s.readAccess(ctx, !r.options.CreateOnly); err != nil {
+			return nil, fmt.Errorf("cannot read the ACLs: %w", err)
+		}
+	}
+	if len(file.Topics) > 0 {
+		if state.Brokers, err = s.countBrokers(ctx); err != nil {
+			return nil, err
+		}
+		if state.Topics, err = s.readDeclaredTopics(ctx, file.Topics, r.options); err != nil {
+			return nil, err
+		}
+	}
+	if len(file.Groups) > 0 {
+		if state.Groups, err = s.readGroups(ctx, file.Groups, r.options.Prune); err != nil {
+			return nil, err
+		}
+	}
+	if len(file.Users) > 0 {
+		if state.Users, err = s.readUsers(ctx, file.Users, !r.options.CreateOnly); err != nil {
+			return nil, err
+		}
+	}
+	if len(file.Quotas) > 0 {
+		if state.Quotas, err = s.admin.Quotas(ctx); err != nil {
+			return nil, fmt.Errorf("cannot read the quotas: %w", err)
+		}
+	}
+	if len(file.Schemas) > 0 {
+		if state.Subjects, err = r.registry.read(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return state, nil
+}
+
+func (s *session) readBrokers(ctx context.Context) error {
+	m, err := s.admin.Metadata(ctx, []string{})
+	if err != nil {
+		return err
+	}
+	if len(m.Brokers) == 0 {
+		return fmt.Errorf("the cluster has no active broker: %w", kerr.BrokerNotAvailable)
+	}
+	s.brokers = m.Brokers
+	return nil
+}
+
+// countBrokers includes the brokers that are down, so that a degraded cluster is not mistaken for a single broker.
+func (s *session) countBrokers(ctx context.Context) (int, error) {
+	if len(s.brokers) > 1 {
+		return len(s.brokers), nil
+	}
+	m, err := s.admin.Metadata(ctx, nil) // before Kafka 4.0, only its replicas reveal a fenced broker
+	if err != nil {
+		return 0, err
+	}
+	layout, err := s.admin.LayoutOf(ctx, m)
+	if err != nil {
+		return 0, err
+	}
+	return len(layout.Nodes), nil
+}
+
+func isDenied(err error) bool {
+	return errors.Is(err, kerr.ClusterAuthorizationFailed) || errors.Is(err, kerr.TopicAuthorizationFailed) ||
+		errors.Is(err, kerr.GroupAuthorizationFailed)
+}
