@@ -44,6 +44,15 @@ type Config map[string]string
 type Record struct {
 	Position
 	*kgo.Record
+	// KeySchema and ValueSchema name the declared schema with which a part is encoded, if any. The part lacks its
+	// prefix, because only the registry knows the schema's ID.
+	KeySchema, ValueSchema SchemaVersion
+}
+
+// SchemaVersion identifies a declared schema. The zero value is none.
+type SchemaVersion struct {
+	Subject string
+	Index   int // in Subject.Versions
 }
 
 // Subject is an entry of the schemas section.

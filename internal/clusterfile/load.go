@@ -9,9 +9,11 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"go.yaml.in/yaml/v4"
 
 	"blumfeld/internal/lib/textfile"
+	"blumfeld/schema"
 )
 
 // Size limits, in bytes.
@@ -52,7 +54,10 @@ func Parse(path string, in io.Reader, env Environment) (*File, error) {
 		return nil, Problems{{whole, withoutPath(err)}}
 	}
 
-	p := &parser{path: path, env: env, budget: maxIncluded}
+	p := &parser{
+		path: path, env: env, budget: maxIncluded,
+		schemas: make(map[SchemaVersion]*schema.Schema), decoded: make(map[*kgo.Record]decodedParts),
+	}
 	text, err := p.decodeText(path, data)
 	if err != nil {
 		return nil, Problems{{whole, err}}
@@ -63,6 +68,9 @@ func Parse(path string, in io.Reader, env Environment) (*File, error) {
 	}
 
 	p.parseSections(root)
+	if len(p.problems) == 0 {
+		p.encodeRecords()
+	}
 	if len(p.problems) > 0 {
 		return nil, p.problems
 	}
@@ -76,6 +84,10 @@ type parser struct {
 	budget   int // bytes that may still be read from other files
 	file     File
 	problems Problems
+
+	// These let seed records be encoded after all sections are read.
+	schemas map[SchemaVersion]*schema.Schema // those that depend only on the file
+	decoded map[*kgo.Record]decodedParts
 }
 
 func (p *parser) parseSections(root *yaml.Node) {

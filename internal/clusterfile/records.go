@@ -8,7 +8,6 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"blumfeld/admin/jsonl"
 	"blumfeld/internal/lib/textfile"
 )
 
@@ -24,12 +23,12 @@ func (p *parser) parseRecords(n *yaml.Node) []Record {
 		if len(p.problems) > known {
 			continue
 		}
-		r, err := jsonl.Parse(line)
+		r, err := p.parseLine(line)
 		if err != nil {
 			p.failf(item, "%w", err)
 			continue
 		}
-		records = append(records, Record{p.at(item), r})
+		records = append(records, Record{Position: p.at(item), Record: r})
 	}
 	return records
 }
@@ -57,14 +56,14 @@ func (p *parser) readRecords(n *yaml.Node) []Record {
 	var records []Record
 	for i, line := range lines {
 		at := Position{path, i + 1}
-		r, err := jsonl.Parse([]byte(line))
+		r, err := p.parseLine([]byte(line))
 		if err != nil {
 			const format = `%w; each line must be one object, such as {"key":"k","value":"v"}`
 			p.problems = append(p.problems, at.Errorf(format, err))
 			return nil
 		}
 		if r != nil {
-			records = append(records, Record{at, r})
+			records = append(records, Record{Position: at, Record: r})
 		}
 	}
 	return records
@@ -91,17 +90,18 @@ func (p *parser) appendRecord(out []byte, n *yaml.Node) []byte {
 	})
 }
 
-// appendBytes converts a key or value. Any scalar but null is text, so that key: 007 keeps its zeros.
+// appendBytes converts a key or value. Any scalar but null is text, so that key: 007 keeps its zeros. A mapping or a
+// list stands for its JSON.
 func (p *parser) appendBytes(out []byte, e entry) []byte {
-	if e.value.Kind == yaml.ScalarNode && !isNull(e.value) {
-		return appendString(out, e.value.Value)
+	n := e.value
+	switch {
+	case isNull(n):
+		return append(out, "null"...)
+	case n.Kind == yaml.ScalarNode:
+		return appendString(out, n.Value)
+	case n.Kind == yaml.MappingNode && len(n.Content) == 2 && n.Content[0].Value == "base64":
+		text, _ := p.text(n.Content[1], "base64")
+		return append(appendString(append(out, `{"base64":`...), text), '}')
 	}
-	isBase64 := e.value.Kind == yaml.MappingNode && len(e.value.Content) == 2 && e.value.Content[0].Value == "base64"
-	if isBase64 {
-		return append(appendString(append(out, `{"base64":`...), e.value.Content[1].Value), '}')
-	}
-	if !isNull(e.value) {
-		p.failf(e.value, "%.100s must be text, null or {base64: ...}; put JSON in single quotes", e.name)
-	}
-	return append(out, "null"...)
+	return appendString(out, string(p.appendJSON(nil, n)))
 }

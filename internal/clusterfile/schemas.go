@@ -1,6 +1,7 @@
 package clusterfile
 
 import (
+	"encoding/json"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -37,8 +38,8 @@ func (p *parser) parseSchemas(section *yaml.Node) {
 		return
 	}
 	for _, s := range p.file.Schemas {
-		for _, version := range s.Versions {
-			p.checkSchema(s.Name, version, order.declared)
+		for i, version := range s.Versions {
+			p.compileSchema(SchemaVersion{s.Name, i}, version, order.declared)
 		}
 	}
 }
@@ -185,15 +186,29 @@ func (o *subjectOrder) visit(s *Subject) {
 	o.file.Schemas = append(o.file.Schemas, *s)
 }
 
-// checkSchema parses a schema, unless it depends on one that only the registry has.
-func (p *parser) checkSchema(subject string, s Schema, declared map[string]*Subject) {
+// compileSchema parses a schema, unless it depends on one that only the registry has.
+func (p *parser) compileSchema(id SchemaVersion, s Schema, declared map[string]*Subject) {
 	dependencies, complete := appendDependencies(nil, s, declared)
 	if !complete {
 		return
 	}
-	if _, err := schema.Parse(s.Type.String(), s.Text, dependencies); err != nil {
-		p.problems = append(p.problems, s.Errorf("invalid %s schema for subject %s: %w", FormatName(s.Type), subject, err))
+	compiled, err := schema.Parse(s.Type.String(), s.Text, dependencies)
+	if err != nil {
+		p.problems = append(p.problems, s.Errorf("invalid %s schema for subject %s: %w", FormatName(s.Type), id.Subject, err))
+		return
 	}
+	p.schemas[id] = compiled
+	for _, warning := range compiled.Warnings() {
+		p.warnf(s.Position, "subject %s: %s", id.Subject, warning)
+	}
+	if s.Type == sr.TypeJSON && isAvroRecord(s.Text) {
+		p.warnf(s.Position, "subject %s is read as JSON Schema; if it is Avro, set format: avro", id.Subject)
+	}
+}
+
+func isAvroRecord(text string) bool {
+	var top struct{ Fields []json.RawMessage }
+	return json.Unmarshal([]byte(text), &top) == nil && top.Fields != nil
 }
 
 func appendDependencies(list []schema.Reference, s Schema, declared map[string]*Subject) ([]schema.Reference, bool) {

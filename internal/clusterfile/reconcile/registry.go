@@ -26,13 +26,17 @@ type registry struct {
 	client   *sr.Client
 	subjects []clusterfile.Subject
 	declared map[string]clusterfile.Subject
-	state    map[string]plan.Subject // apply adds the versions that it registers
+
+	// What the registry has of the declared schemas. apply adds those that it registers.
+	state map[string]plan.Subject
+	ids   map[clusterfile.SchemaVersion]int
 }
 
 func newRegistry(client *sr.Client, file *clusterfile.File) *registry {
 	r := &registry{
 		client: client, subjects: file.Schemas,
 		declared: make(map[string]clusterfile.Subject), state: make(map[string]plan.Subject),
+		ids: make(map[clusterfile.SchemaVersion]int),
 	}
 	for _, s := range file.Schemas {
 		r.declared[s.Name] = s
@@ -91,9 +95,14 @@ func (r *registry) readSubject(ctx context.Context, s clusterfile.Subject) error
 		if err != nil && !isNotFound(err) {
 			return err
 		}
-		have.Versions[i] = found.Version
+		r.remember(s.Name, i, found)
 	}
 	return nil
+}
+
+func (r *registry) remember(subject string, index int, registered sr.SubjectSchema) {
+	r.state[subject].Versions[index] = registered.Version
+	r.ids[clusterfile.SchemaVersion{Subject: subject, Index: index}] = registered.ID
 }
 
 // ownCompatibility returns 0 if the subject inherits its level.
@@ -166,27 +175,26 @@ func (r *registry) apply(ctx context.Context, steps []plan.SchemaStep) error {
 			}
 		}
 		for _, i := range step.Register {
-			version, err := r.register(ctx, s.Name, s.Versions[i])
+			added, err := r.register(ctx, s.Name, s.Versions[i])
 			if err != nil {
 				return schemaError(s.Versions[i].Position, s.Name, err)
 			}
-			r.state[s.Name].Versions[i] = version
+			r.remember(s.Name, i, added)
 		}
 	}
 	return nil
 }
 
-// register returns the version number of a schema. It avoids sr.Client.CreateSchema, which also reads every subject
-// that uses the same schema.
-func (r *registry) register(ctx context.Context, subject string, s clusterfile.Schema) (int, error) {
+// register avoids sr.Client.CreateSchema, which also reads every subject that uses the same schema.
+func (r *registry) register(ctx context.Context, subject string, s clusterfile.Schema) (sr.SubjectSchema, error) {
 	schema, _, err := r.resolve(ctx, s)
 	if err != nil {
-		return 0, err
+		return sr.SubjectSchema{}, err
 	}
 	var added sr.SubjectSchema
 	err = r.client.Do(ctx, http.MethodPost, "/subjects/"+url.PathEscape(subject)+"/versions", schema, &added)
 	if err == nil && added.Version == 0 { // older registries return only the ID
 		added, err = r.client.LookupSchema(ctx, subject, schema)
 	}
-	return added.Version, err
+	return added, err
 }

@@ -75,7 +75,7 @@ func (r *Run) validateSeeds() error {
 
 // seedTarget returns a topic as it will be when its records are written, and its partition count or 0.
 func (r *Run) seedTarget(t clusterfile.Topic) (seed.Target, int) {
-	target := seed.Target{Topic: t, Effective: make(clusterfile.Config)}
+	target := seed.Target{Topic: t, Effective: make(clusterfile.Config), SchemaIDs: r.registry.ids}
 	have, exists := r.state.Topics[t.Name]
 	if !exists {
 		created := r.validated[t.Name]

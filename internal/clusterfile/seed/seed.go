@@ -55,14 +55,15 @@ func newLayout(t clusterfile.Topic, partitions int) (layout, error) {
 }
 
 // nextBatch encodes the records of a partition from sequence number first, and returns how many of them fit.
-func (l layout) nextBatch(partition int32, first, limit int, now time.Time) (batch.Batch, int) {
+func (l layout) nextBatch(t Target, partition int32, first int, now time.Time) (batch.Batch, int) {
+	limit := min(t.maxMessageBytes(), maxBatch)
 	b := batch.NewBuilder()
 	b.ProducerID, b.ProducerEpoch, b.BaseSequence = l.producerID, 0, int32(first)
 	for _, r := range l.partitions[partition][first:] {
-		record := convert(r, now)
+		record := t.convert(r, now)
 		// The largest deltas give an upper bound of the encoded size.
 		size := len(batch.AppendRecord(nil, 1<<30, 1<<62, record))
-		if b.Len() > 0 && b.Size()+size > min(limit, maxBatch) {
+		if b.Len() > 0 && b.Size()+size > limit {
 			break
 		}
 		b.Add(record)
@@ -70,7 +71,7 @@ func (l layout) nextBatch(partition int32, first, limit int, now time.Time) (bat
 	return b.Build(), b.Len()
 }
 
-func convert(r clusterfile.Record, now time.Time) batch.Record {
+func (t Target) convert(r clusterfile.Record, now time.Time) batch.Record {
 	headers := make([]batch.Header, len(r.Headers))
 	for i, h := range r.Headers {
 		headers[i] = batch.Header{Key: h.Key, Value: h.Value}
@@ -78,13 +79,23 @@ func convert(r clusterfile.Record, now time.Time) batch.Record {
 	if !r.Timestamp.IsZero() {
 		now = r.Timestamp
 	}
-	return batch.Record{Timestamp: now.UnixMilli(), Key: r.Key, Value: r.Value, Headers: batch.NewHeaders(headers...)}
+	key, value := t.withPrefix(r.Key, r.KeySchema), t.withPrefix(r.Value, r.ValueSchema)
+	return batch.Record{Timestamp: now.UnixMilli(), Key: key, Value: value, Headers: batch.NewHeaders(headers...)}
+}
+
+// withPrefix adds the magic byte and the schema ID, as a registry's serializers do.
+func (t Target) withPrefix(part []byte, schema clusterfile.SchemaVersion) []byte {
+	if schema.Subject == "" {
+		return part
+	}
+	return append(binary.BigEndian.AppendUint32([]byte{0}, uint32(t.SchemaIDs[schema])), part...)
 }
 
 // Target is a topic with seed records, and its effective configuration as far as that is known.
 type Target struct {
 	clusterfile.Topic
 	Effective clusterfile.Config
+	SchemaIDs map[clusterfile.SchemaVersion]int // only Write needs them
 }
 
 func (t Target) number(key string, unknown int64) int64 {
@@ -111,7 +122,7 @@ func (t Target) Check(partitions int, now time.Time) (warning string, err error)
 	expires := strings.Contains(policy, "delete") && retention >= 0
 
 	for _, r := range t.Records {
-		record := convert(r, now)
+		record := t.convert(r, now)
 		age := now.UnixMilli() - record.Timestamp
 		isTimed := usesOwnTime && record.Timestamp != batch.NoTimestamp
 		size := batch.HeaderSize + len(batch.AppendRecord(nil, 0, 0, record))

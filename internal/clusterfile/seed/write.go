@@ -120,7 +120,7 @@ func (w *writer) nextRequests() map[int32]*request {
 				requests[partition.Leader] = r
 			}
 			if r.size < maxRequest {
-				records, count := p.nextBatch(partition.ID, p.written[partition.ID], t.maxMessageBytes(), time.Now())
+				records, count := p.nextBatch(t, partition.ID, p.written[partition.ID], time.Now())
 				r.add(partition.Place(), records, count)
 			}
 		}
