@@ -14,6 +14,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.yaml.in/yaml/v2"
+
+	"blumfeld/integration/script"
 )
 
 const monitoring = "../../deploy/monitoring/"
@@ -172,4 +174,16 @@ func TestNamesFollowTheConventions(t *testing.T) {
 	if problems, err := promlint.NewWithMetricFamilies(all).Lint(); len(problems) > 0 || err != nil {
 		t.Errorf("problems: %v; error: %v", problems, err)
 	}
+}
+
+// TestChartAlerts generates the Helm chart's copy of the alert rules, because a chart cannot read files outside its
+// directory.
+func TestChartAlerts(t *testing.T) {
+	rules, err := os.ReadFile(monitoring + "alerts.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const header = "# Generated from deploy/monitoring/alerts.yaml by " +
+		"`go test ./broker/metrics -run TestChartAlerts -rewrite`. Do not edit.\n"
+	script.Page(t, "../../deploy/helm/blumfeld/files/alerts.yaml", header+string(rules))
 }

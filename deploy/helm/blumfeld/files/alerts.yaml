@@ -1,3 +1,4 @@
+# Generated from deploy/monitoring/alerts.yaml by `go test ./broker/metrics -run TestChartAlerts -rewrite`. Do not edit.
 # Alert rules for Prometheus; see docs/operations/monitoring.md#alerts. All nodes of a cluster must have the same label `job`.
 groups:
   - name: blumfeld-nodes

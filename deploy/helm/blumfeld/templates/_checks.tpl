@@ -63,7 +63,7 @@
 {{- with $existing }}
   {{- $ready := int (dig "status" "readyReplicas" 0 .) }}
   {{- $restarts := ne (dig "metadata" "annotations" "blumfeld/pods" "" .) (include "blumfeld.pod" $ | sha256sum) }}
-  {{- if and $restarts (gt $ready 0) (lt $ready (min .spec.replicas ($size | default .spec.replicas))) (not $.Values.forceUpdate) }}
+  {{- if and $restarts (gt $ready 0) (lt $ready (int .spec.replicas)) (not $.Values.forceUpdate) }}
     {{- fail "a pod is not ready, and restarting another could cause a loss of quorum: fix that pod first, or set forceUpdate for this upgrade" }}
   {{- end }}
 
