@@ -18,8 +18,8 @@ import (
 // # Audit log
 //
 // The goal is that no handler has to remember the audit log. The API table wraps the handler of every API that package
-// adminevents can describe, and serveCall does the same for extension RPCs. Other handlers, such as those of Produce and
-// Fetch, are not wrapped: only their denials are recorded, by Access.Check.
+// adminevents can describe, and serveCall does the same for extension RPCs. Other handlers, such as those of Produce
+// and Fetch, are not wrapped: only their denials are recorded, by Access.Check.
 //
 // Invariant: once a wrapped handler has run, its events are recorded before the response is sent, and even if the
 // client disconnects; see Request.Abandon.
