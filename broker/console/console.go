@@ -260,7 +260,7 @@ func (c *console) serve(r route) http.Handler {
 			v.title = "Access denied"
 		}
 		c.write(w, status, page, frame{
-			Title: v.title, Section: r.section, Host: v.host, User: who.name(), Token: c.token(who), Notes: append(c.banner(who), v.allNotes()...), Page: data, Took: c.Now().Sub(v.now),
+			Title: v.title, Section: r.section, Host: v.host, User: v.name(), Token: c.token(who), Notes: append(c.banner(who), v.allNotes()...), Page: data, Took: c.Now().Sub(v.now),
 			Stale: c.stale(), Root: rootOf(request.URL),
 		})
 	})

@@ -20,6 +20,8 @@ const script = `<script>alert(1)</script><img src=x onerror=alert(1)>"'` + "`${a
 func pages() []string {
 	return []string{
 		"write?name=orders", "grow?name=orders&partitions=2", "grow?name=orders&partitions=" + url.QueryEscape(script), "send?name=orders&target=orders", "empty?name=orders", "reset?name=" + url.QueryEscape(script), "delete-group?name=" + url.QueryEscape(script),
+		"audit", "audit?principal=" + url.QueryEscape(script) + "&since=" + url.QueryEscape(script),
+		"create-user?name=" + url.QueryEscape(script), "register?name=" + url.QueryEscape(script),
 		"", "topics", "groups", "brokers", "drain?id=1", "create", "find?q=" + url.QueryEscape(script), "topic?name=orders", "topic?name=orders&from=0", "partitions?name=orders",
 		"configuration?name=orders", "setting?name=orders&key=retention.ms", "readers?name=orders", "delete?name=orders", "record?name=orders&partition=0&offset=0", "record?name=orders&partition=0&offset=0&as=text",
 		"record?name=orders&partition=0&offset=1", "delete-offsets?name=" + url.QueryEscape(script) + "&topic=" + url.QueryEscape(script),

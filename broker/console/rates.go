@@ -46,10 +46,10 @@ type visitorRates struct {
 	*rates
 }
 
-// of returns the rates of a visitor. Without security, all visitors share them.
+// of returns the rates of a visitor. If brokers do not tell visitors apart, all share them.
 func (all *ratesByVisitor) of(who Visitor) *rates {
 	var own visitorRates
-	if who.name() != "" {
+	if who.DialOther != nil {
 		own.principal, own.host = who.Principal, who.Host
 	}
 	all.mu.Lock()

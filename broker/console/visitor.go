@@ -30,8 +30,8 @@ func anonymous(context.Context) (Visitor, error) {
 }
 
 // name returns the principal for the top of a page, or "" without security.
-func (v Visitor) name() string {
-	if v.DialOther == nil {
+func (v *visit) name() string {
+	if v.Principal == acl.Anonymous && v.console.Policy == nil {
 		return ""
 	}
 	return v.Principal

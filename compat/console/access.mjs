@@ -1,6 +1,6 @@
-// Users and ACLs on a secure broker. Most tabs have JavaScript disabled.
+// Users, ACLs and the audit log on a secure broker. Most tabs have JavaScript disabled.
 import assert from 'node:assert/strict'
-import { inspect } from './inspect.mjs'
+import { inspect, isSmall } from './inspect.mjs'
 
 const hostile = `"'><img name=injected src=x onerror=alert(1)>`
 
@@ -98,6 +98,33 @@ export async function access(suite) {
     await olga.getByLabel('I understand').check()
     await click(olga, 'button', 'Delete the ACL')
     await see(olga, 'You cannot change users or ACLs')
+  })
+  await suite.test('the audit log shows who changed what', async () => {
+    await click(admin, 'link', 'Audit')
+    await admin.getByLabel('Resource type').fill('acl')
+    await admin.getByLabel('Action').fill('delete')
+    await click(admin, 'button', 'Filter')
+    await admin.waitForURL(/action=delete/)
+    const events = admin.locator('.record')
+    assert.deepEqual(await events.locator('summary > :nth-child(2)').allInnerTexts(), ['User:olga', 'User:admin'])
+    await events.last().locator('summary').click()
+    await events.last().getByText('principal=User:billing', { exact: true }).waitFor()
+    await click(admin, 'link', 'User:admin')
+    await admin.waitForURL(/audit\?principal=User/)
+    await see(admin, hostile)
+    assert.equal(await admin.locator('[name=injected]').count(), 0)
+    assert.doesNotMatch(await admin.content(), /-secret/)
+  })
+  await suite.test('the audit log has older pages', async () => {
+    await createACLs(admin, 'billing', 'producer', ...Array.from({ length: 40 }, (_, i) => `topic:many-${i}`))
+    await admin.goto('audit?resource=many-*')
+    await click(admin, 'link', 'Older events')
+    await admin.getByRole('link', { name: 'Newest events' }).waitFor()
+    assert.equal(await admin.locator('.record').count(), 20)
+    await inspector.goto('audit')
+    await inspector.locator('summary').first().click()
+    await inspect(inspector)
+    await isSmall(inspector)
   })
   await suite.test('the pages are accessible', async () => {
     for (const address of ['access', 'create-user']) {

@@ -47,6 +47,11 @@ export async function brokers(suite) {
     await reloadUntil(tab, tab.getByText('Broker 3 is down.'))
     await reloadUntil(tab, row(tab, /^3 down/))
   })
+  await suite.test('the audit log names the killed broker', async () => {
+    await tab.goto('audit')
+    await tab.getByText('Events of node 3 are missing').waitFor()
+    await inspect(tab)
+  })
   await suite.test('a drain without room is refused', async () => {
     await tab.goto('drain?id=2')
     await reloadUntil(tab, tab.getByRole('alert').getByText('Broker 2 cannot be drained'))

@@ -2,6 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
+import { createACLs, createUser, previewACLs } from './access.mjs'
 import { reloadUntil, startCluster } from './brokers.mjs'
 import { first, follow } from './pages.mjs'
 import { letCustomersIn, openShop } from './shop.mjs'
@@ -17,6 +18,7 @@ const acts = {
   search: tab => tab.locator('#results summary').first().click(),
   brokers: tab => reloadUntil(tab, tab.locator('.brokers', { hasText: /active controller[^]*down/ })),
   drain: tab => reloadUntil(tab, tab.getByText('This moves')),
+  audit: tab => tab.locator('.record > summary').first().click(),
   trace: tab => tab.locator('#exchanges summary').nth(12).waitFor(),
 }
 
@@ -28,15 +30,33 @@ export async function screenshots(suite) {
   const pages = await follow(tab, first)
   pages.set('trace', 'trace') // not paused, so that the page shows requests
   pages.set('search', `topic?name=orders&q=${encodeURIComponent('customer.city = "Praha"')}`)
-  pages.delete('brokers')
-  pages.delete('drain')
+  for (const page of ['brokers', 'drain', 'access', 'audit', 'create-user']) pages.delete(page) // these need other brokers
+  pages.set('register', 'register?name=accounts-value')
   for (const [page, address] of pages) await shoot(suite, tab, page || 'overview', address)
+
+  await shootSecurity(suite)
 
   const cluster = await startCluster(suite, [9093, 9094, 9095])
   cluster.nodes[2].kill()
   await cluster.tab.setViewportSize(size)
   await shoot(suite, cluster.tab, 'brokers', 'brokers')
   await shoot(suite, cluster.tab, 'drain', 'drain?id=3')
+}
+
+async function shootSecurity(suite) {
+  const { port, password } = await suite.startSecureBroker('--topic', 'orders:6')
+  const tab = await suite.signIn(port, 'admin', password, { viewport: size })
+  for (const name of ['billing', 'checkout']) await createUser(tab, name)
+  await createACLs(tab, 'billing', 'consumer', 'topic:orders', 'group:billing')
+  const billing = await suite.signIn(port, 'billing', 'billing-secret')
+  await billing.request.get('delete?name=orders') // denied
+  await tab.goto('setting?name=orders&key=retention.ms')
+  await tab.getByLabel('New value').fill('2d')
+  await tab.getByRole('button', { name: 'Set for this topic' }).click()
+  await tab.getByText('172800000').waitFor()
+  await previewACLs(tab, 'checkout', 'producer', 'topic:orders')
+  await shoot(suite, tab, 'create-acls', tab.url().replace(/#.*/, ''))
+  for (const page of ['access', 'create-user', 'audit']) await shoot(suite, tab, page, page)
 }
 
 const shoot = (suite, tab, name, address) => suite.test(name, async () => {
