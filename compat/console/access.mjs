@@ -122,7 +122,7 @@ export async function access(suite) {
     await admin.getByRole('link', { name: 'Newest events' }).waitFor()
     assert.equal(await admin.locator('.record').count(), 20)
     await inspector.goto('audit')
-    await inspector.locator('summary').first().click()
+    await inspector.locator('summary').first().press('Enter')
     await inspect(inspector)
     await isSmall(inspector)
   })

@@ -18,7 +18,7 @@ const acts = {
   search: tab => tab.locator('#results summary').first().click(),
   brokers: tab => reloadUntil(tab, tab.locator('.brokers', { hasText: /active controller[^]*down/ })),
   drain: tab => reloadUntil(tab, tab.getByText('This moves')),
-  audit: tab => tab.locator('.record > summary').first().click(),
+  audit: tab => tab.locator('.record > summary', { hasText: 'alter-configs' }).click(),
   trace: tab => tab.locator('#exchanges summary').nth(12).waitFor(),
 }
 
