@@ -1,8 +1,10 @@
 package clusterfile
 
 import (
+	"encoding/json"
 	"errors"
 	"io"
+	"regexp"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -19,6 +21,7 @@ const (
 // parseDocument returns the root of the only document of a text, with aliases replaced by their targets. The parser
 // works on nodes and not on Go values, so that scalars such as no, 0755 and 1e3 keep their spelling.
 func parseDocument(path, text string) (*yaml.Node, *Problem) {
+	text = joinSurrogates(text)
 	limits := loaderlimits.New(loaderlimits.DepthValue(maxDepth))
 	loader, err := yaml.NewLoader(strings.NewReader(text), yaml.WithPlugin(limits))
 	if err != nil {
@@ -48,6 +51,21 @@ func parseDocument(path, text string) (*yaml.Node, *Problem) {
 	return root, e.expand(root, 0)
 }
 
+// joinSurrogates rewrites the one JSON spelling that the YAML library rejects: a character escaped as a surrogate pair.
+func joinSurrogates(text string) string {
+	if !strings.Contains(text, `\u`) || !json.Valid([]byte(text)) {
+		return text
+	}
+	escapes := regexp.MustCompile(`\\\\|\\u[dD][89abAB]..\\u[dD][c-fC-F]..`)
+	return escapes.ReplaceAllStringFunc(text, func(escape string) string {
+		var character string
+		if escape == `\\` || json.Unmarshal([]byte(`"`+escape+`"`), &character) != nil {
+			return escape
+		}
+		return character
+	})
+}
+
 // syntaxProblem never quotes the text, which could contain a password by mistake.
 func syntaxProblem(path, text string, err error) *Problem {
 	e, ok := errors.AsType[*yaml.LoadError](err)
@@ -62,6 +80,8 @@ func syntaxProblem(path, text string, err error) *Problem {
 	switch {
 	case at.Line >= 1 && at.Line <= len(lines) && strings.HasPrefix(strings.TrimLeft(lines[at.Line-1], " "), "\t"):
 		return at.Errorf("invalid YAML: %s; indent with spaces, not tabs", e.Message)
+	case e.Stage == yaml.ComposerStage && strings.Contains(e.Message, "anchor"): // the message would quote the name
+		return at.Errorf("invalid YAML: an alias has no anchor; quote a value that begins with *")
 	case e.ContextMsg != "" && e.ContextMark.Line != at.Line:
 		return at.Errorf("invalid YAML: %s, %s that begins on line %d", e.Message, e.ContextMsg, e.ContextMark.Line)
 	}

@@ -60,7 +60,8 @@ func (p *parser) entries(n *yaml.Node, what string) []entry {
 	return own
 }
 
-// fields returns the values of a mapping with fixed keys. It omits null values.
+// fields returns the values of a mapping with fixed keys. A null value, as a template leaves for an unset variable, is
+// omitted, unless that would widen an ACL or silently skip a password.
 func (p *parser) fields(n *yaml.Node, what string, keys ...string) map[string]*yaml.Node {
 	values := make(map[string]*yaml.Node)
 	for _, e := range p.entries(n, what) {
@@ -68,6 +69,8 @@ func (p *parser) fields(n *yaml.Node, what string, keys ...string) map[string]*y
 			p.unknownKey(e, what, keys)
 		} else if !isNull(e.value) {
 			values[e.name] = e.value
+		} else if e.name == "host" || e.name == "password" {
+			p.failf(e.key, "%s has no value", e.name)
 		}
 	}
 	return values
@@ -79,6 +82,8 @@ func (p *parser) unknownKey(e entry, what string, keys []string) {
 		p.failf(e.key, "unknown key in %s; put a space after \"%.100s:\"", what, name)
 	} else if meant := nearest(name, keys); meant != "" {
 		p.failf(e.key, "unknown key %.100q in %s; did you mean %s?", name, what, meant)
+	} else if strings.Contains(name, ".") && slices.Contains(keys, "config") {
+		p.failf(e.key, "unknown key %.100q in %s; it belongs under config", name, what)
 	} else {
 		p.failf(e.key, "unknown key %.100q in %s; expected one of %s", name, what, strings.Join(keys, ", "))
 	}

@@ -100,7 +100,7 @@ func nearestProperty(defs *config.Defs, name string) (string, bool) {
 
 func (p *parser) configValue(e entry) (string, bool) {
 	if isNull(e.value) {
-		p.failf(e.key, "%.100s has no value; remove the key to use the default", e.name)
+		p.failf(e.key, "%.100s has no value; remove the key, or put a value with commas in quotes", e.name)
 		return "", false
 	}
 	var words []string
