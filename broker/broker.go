@@ -22,6 +22,7 @@ import (
 	"blumfeld/broker/settings"
 	"blumfeld/controller/store"
 	"blumfeld/internal/bucket"
+	"blumfeld/internal/clusterfile"
 	"blumfeld/internal/mirror"
 	"blumfeld/logstore/vfs"
 )
@@ -30,6 +31,7 @@ import (
 type Config struct {
 	Values config.Values     // the static configuration
 	Topics []config.NewTopic // Run creates these topics if they do not exist
+	Init   *clusterfile.File // Run creates what this file declares and the cluster lacks; nil for none
 	Trace  string            // APIs whose requests are printed: "all", or comma-separated names or keys
 
 	// OpenStore opens the metadata store of a single node, which is both a broker and the only controller. It creates
@@ -131,6 +133,10 @@ type Started struct {
 // After Ready, it returns an error only if all log directories fail or the node can no longer be a member of its
 // cluster.
 func Run(ctx context.Context, c Config) error {
+	if c.Init != nil && !c.Values.HasRole("broker") {
+		return errors.New("this node is only a controller, but only brokers apply an --init file")
+	}
+
 	var once sync.Once
 	ready := c.Ready
 	c.Ready = func(s Started) { once.Do(func() { ready(s) }) }

@@ -13,6 +13,7 @@ import (
 	"blumfeld/broker/fetcher"
 	"blumfeld/broker/internal/membership"
 	"blumfeld/broker/internal/pace"
+	"blumfeld/broker/internal/startfile"
 	"blumfeld/broker/internal/starttopics"
 	"blumfeld/broker/peer"
 	"blumfeld/broker/replica"
@@ -91,6 +92,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 		changeListeners(image)
 	}
 	configure(n.controller.Image())
+	file := n.newInitializer(s, schemas)
 
 	// Register with the cluster and start applying metadata.
 	self := cluster.Broker{
@@ -129,7 +131,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	n.startLogMaintenance(p.set)
 	n.parts.push(c.StopTxns)
 
-	if err := n.serveClients(ctx, s, p.set, logRepair.Run); err != nil {
+	if err := n.serveClients(ctx, s, p.set, file, logRepair.Run); err != nil {
 		return Started{}, err
 	}
 	return Started{
@@ -142,12 +144,12 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 }
 
 // serveClients is the last phase of broker startup. It starts accepting connections and creates the configured topics
-// and mirror.
+// and mirror, and the contents of the cluster file.
 func (n *node) serveClients(
-	ctx context.Context, s *server.Server, set *replica.Set, repairLogs func(context.Context),
+	ctx context.Context, s *server.Server, set *replica.Set, file *startfile.Initializer, repairLogs func(context.Context),
 ) error {
 	topics := &starttopics.Creator{
-		Topics:      n.Topics,
+		Topics:      n.startTopics(),
 		BeforeReset: n.beforeReset,
 		SingleNode:  n.cluster.Alone(),
 		Controller:  n.controller,
@@ -157,7 +159,7 @@ func (n *node) serveClients(
 	if ids := n.controller.Image().AwaitedBrokers(); len(ids) > 0 {
 		n.Logger.Warn("the metadata was rebuilt, and all partitions are waiting for log end offsets from other brokers",
 			"brokers", ids, "remedy", "start these brokers, or remove a lost one with `blumfeld cluster unregister ID`")
-		topics.Topics = nil // the missing brokers may already have these topics
+		topics.Topics, file.Apply = nil, nil // the missing brokers may already have these topics
 	}
 	if err := topics.Prepare(ctx); err != nil {
 		return err
@@ -165,11 +167,14 @@ func (n *node) serveClients(
 	if err := n.createStartupMirror(ctx); err != nil {
 		return err
 	}
+	if err := file.Prepare(ctx); err != nil {
+		return err
+	}
 	if n.controller.Image().PartitionCount() >= manyPartitions {
 		debug.FreeOSMemory()
 	}
 
-	n.serve(s, topics.WrapReady(n.cluster.Ready))
+	n.serve(s, file.WrapReady(topics.WrapReady(n.cluster.Ready)))
 	if err := n.cluster.Admit(ctx); err != nil {
 		return err
 	}
@@ -179,7 +184,12 @@ func (n *node) serveClients(
 		}
 	}))
 	n.frontend.push(background.Go(repairLogs))
-	return topics.Finish(ctx, settings.RegistrationTimeout(n.Values))
+	if err := topics.Finish(ctx, settings.RegistrationTimeout(n.Values)); err != nil {
+		return err
+	}
+	stopRetries, err := file.Finish(ctx)
+	n.frontend.push(stopRetries)
+	return err
 }
 
 // partitions groups a broker's replicas with the components that compact and replicate them.

@@ -16,6 +16,7 @@ import (
 	"blumfeld/broker/config/provider"
 	"blumfeld/cli/container"
 	"blumfeld/cli/secure"
+	"blumfeld/internal/clusterfile"
 	"blumfeld/internal/mirror/mirrorcmd"
 )
 
@@ -23,6 +24,7 @@ import (
 type options struct {
 	properties config.Properties
 	topics     []config.NewTopic // the broker creates them at its start
+	init       *clusterfile.File // nil without --init
 	temporary  bool              // run a broker for tests, and delete its data at the end
 	secure     bool
 	join       broker.JoinOptions
@@ -52,6 +54,7 @@ type flags struct {
 	*pflag.FlagSet
 	overrides  []string
 	topics     []string
+	init       string
 	temporary  bool
 	secure     bool
 	join       joinFlags
@@ -83,6 +86,8 @@ func newFlags(getenv func(string) string) *flags {
 	f.StringArrayVar(&f.overrides, "override", nil, "set a broker property as key=value; repeatable")
 	f.StringArrayVar(&f.topics, "topic", nil, "create this topic at startup if it does not exist: name:partitions:replicas,key=value, where only the name is required; "+
 		"repeatable; the environment variable "+topicsVariable+" is equivalent")
+	f.StringVar(&f.init, "init", "", "before reporting ready and after each reset, create the missing topics, seed records, "+
+		"schemas, users, ACLs, quotas and group settings of this cluster file")
 	f.BoolVar(&f.temporary, "temporary", false, "for tests: listen on a free port and store data in a temporary directory that is deleted on exit; "+
 		"if standard input is a pipe, exit when it closes")
 	f.BoolVar(&f.secure, "secure", false, "enable TLS, SCRAM and ACLs on a single node or with --join: create a certificate and the admin user, and write client "+
@@ -124,6 +129,9 @@ func (f *flags) options(serves bool, env environment) (o options, err error) {
 			return options{}, err
 		}
 		if o.topics, err = parseTopics(f.topics, container.Topics(env, env.get(topicsVariable))); err != nil {
+			return options{}, err
+		}
+		if o.init, err = f.loadInit(env); err != nil {
 			return options{}, err
 		}
 		if o.password, err = findPassword(f.console, f.container, env); err != nil {

@@ -77,6 +77,7 @@ func runNode(ctx context.Context, in *call.Call, f *flags, cmd *command, args []
 	c := broker.Config{
 		Values:       values.WithJava(java),
 		Topics:       o.topics,
+		Init:         o.init,
 		Trace:        o.trace,
 		TraceOut:     stdout,
 		Debug:        o.debug,

@@ -92,5 +92,6 @@ func (s *Setup) checkScripts() error {
 	if len(scripts) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the broker does not run %s: set properties with environment variables, and create topics with KAFKA_CREATE_TOPICS", scripts[0])
+	return fmt.Errorf("the broker does not run %s: set properties with environment variables, "+
+		"and create topics with KAFKA_CREATE_TOPICS or a cluster file in BLUMFELD_INIT", scripts[0])
 }

@@ -69,6 +69,24 @@ case_temporary() {
   refused "cannot be used with log.dirs" -e KAFKA_LOG_DIRS=/tmp/elsewhere blumfeld --temporary
 }
 
+case_init() {
+  mkdir kafka
+  echo 'topics: {kept: {records: kept.jsonl}}' >kafka/cluster.yaml
+  echo '{"value": "an old record"}' >kafka/kept.jsonl
+  launch follow BLUMFELD_INIT=
+  started
+  kept
+  podman rm --all --force
+  # This broker cannot reach the address that it advertises.
+  start -p 19092:9092 -v ./kafka:/init:ro -e KAFKA_LISTENERS=PLAINTEXT://:9092 \
+    -e KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:19092 blumfeld --init /init/cluster.yaml
+  healthy
+  kept localhost:19092
+  remove
+  echo 'topics: {kept: {partitons: 1}}' >kafka/cluster.yaml
+  refused "/init/cluster.yaml:1: " -v ./kafka:/init:ro -e BLUMFELD_INIT=/init/cluster.yaml blumfeld
+}
+
 case_console() {
   get() { podman run --rm --network host blumfeld wget -q -O - "$1"; }
   echo apples >console-password

@@ -1,0 +1,131 @@
+// Package startfile applies the cluster file that a broker was started with (--init). It owns the timing, the retries
+// and their effect on readiness, and does not depend on the contents of the file, which package reconcile applies.
+package startfile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"blumfeld/internal/clusterfile/reconcile"
+	"blumfeld/internal/lib/background"
+	"blumfeld/internal/lib/backoff"
+)
+
+// patience is how long failed attempts are considered normal, because other brokers may still be starting.
+const patience = 10 * time.Second
+
+// Initializer creates what a cluster file declares and the cluster lacks.
+//
+// The goal is that a ready broker has everything in its file, but that the file never prolongs an outage:
+//
+//   - A single node applies the file before it accepts connections, so that no client can auto-create one of its topics
+//     or write ahead of the seed records. It fails to start if the file is rejected.
+//   - A member of a cluster applies the file while it serves, because the other brokers need it as a replica. It is not
+//     ready until an attempt succeeds. Attempts are idempotent, so all brokers make them without coordination.
+//   - A restarted broker becomes ready even if its attempts keep failing, and continues them in the background. An
+//     offline partition can fail them although nothing is missing, and the broker may be needed to end that outage.
+type Initializer struct {
+	Apply      func(context.Context) error // makes one attempt; nil if the broker has no file
+	SingleNode bool
+	Restarted  bool // the broker has been registered in this cluster before
+	Logger     *slog.Logger
+
+	pending atomic.Pointer[error] // why the broker is not ready; nil once it is
+}
+
+// Prepare must be called before the broker accepts connections.
+func (i *Initializer) Prepare(ctx context.Context) error {
+	if i.Apply == nil {
+		return nil
+	}
+	if !i.SingleNode {
+		i.pending.Store(new(errors.New("the broker is applying its --init file")))
+		return nil
+	}
+
+	err := i.attempt(ctx)
+	if err == nil || reconcile.IsPermanent(err) {
+		return err
+	}
+	i.pending.Store(&err)
+	return nil
+}
+
+// Finish retries until the broker may report that it is ready, or until ctx is canceled. The attempts can outlast the
+// call, so the caller must call stop, even after an error.
+func (i *Initializer) Finish(ctx context.Context) (stop func(), err error) {
+	if i.pending.Load() == nil {
+		return func() {}, nil
+	}
+
+	released := make(chan struct{})
+	release := sync.OnceFunc(func() {
+		i.pending.Store(nil)
+		close(released)
+	})
+	stop = background.Go(func(ctx context.Context) { i.retry(ctx, release) })
+	select {
+	case <-released:
+		return stop, nil
+	case <-ctx.Done():
+		return stop, ctx.Err()
+	}
+}
+
+// retry makes attempts until one succeeds. It calls release as soon as readiness must no longer wait for them.
+func (i *Initializer) retry(ctx context.Context, release func()) {
+	start := time.Now()
+	pauses := backoff.Backoff{Min: 50 * time.Millisecond, Max: time.Second}
+	warned := false
+	for {
+		err := i.attempt(ctx)
+		if err == nil {
+			release()
+			return
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		if i.pending.Load() != nil {
+			i.pending.Store(&err)
+		}
+
+		overdue := time.Since(start) >= patience || reconcile.IsPermanent(err)
+		if overdue && !warned {
+			warned = true
+			pauses.Max = 15 * time.Second
+			i.Logger.Warn("the broker is serving clients, but cannot apply its --init file yet; will retry", "err", err)
+		}
+		if overdue && i.Restarted {
+			release()
+		}
+		if !pauses.Wait(ctx) {
+			return
+		}
+	}
+}
+
+func (i *Initializer) attempt(ctx context.Context) error {
+	if err := i.Apply(ctx); err != nil {
+		return fmt.Errorf("--init: %w", err)
+	}
+	return nil
+}
+
+// WrapReady returns a readiness check that fails until Finish has succeeded, and otherwise defers to ready.
+func (i *Initializer) WrapReady(ready func() error) func() error {
+	return func() error {
+		if err := ready(); err != nil {
+			return err
+		}
+		if err := i.pending.Load(); err != nil {
+			return *err
+		}
+		return nil
+	}
+}
