@@ -10,6 +10,8 @@
 // Each broker has its own port and data directory, so tests can run in parallel. The broker shuts down when the test
 // completes. If the test fails, the broker log is included in the test output.
 //
+// [Init] creates the topics, seed records and schemas of a cluster file.
+//
 // [Broker.Fault] adds a fault injection rule, and [Broker.Inject] injects error codes, delays and disconnects for a
 // single API. [Broker.Reset] clears a shared broker between tests. [Secure], [User] and [Allow] enable TLS,
 // authentication and ACLs.

@@ -132,6 +132,9 @@ func (b *Broker) wrap(table []api.API) []api.API {
 	for at := range table {
 		handle := table[at].Handle
 		table[at].Handle = func(ctx context.Context, d *api.Deps, r *api.Request) api.Reply {
+			if r.Node { // the broker itself, applying the file of Init
+				return handle(ctx, d, r)
+			}
 			defer b.reportPanic()
 			// No lock is held here, because Match and Respond may call Inject or Remove.
 			for _, i := range b.faults.candidates(r.Key) {

@@ -1,10 +1,13 @@
 package kafkatest
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"os"
 
 	"blumfeld/broker/config"
+	"blumfeld/internal/clusterfile"
 	"blumfeld/security/acl"
 )
 
@@ -14,6 +17,7 @@ type Option func(*settings) error
 type settings struct {
 	properties config.Properties
 	topics     []config.NewTopic
+	init       *clusterfile.File
 	silent     bool
 	secure     bool
 	passwords  map[string]string // by user
@@ -34,6 +38,18 @@ func Topic(name string, partitions int, configs ...string) Option {
 		}
 		s.topics = append(s.topics, topic)
 		return nil
+	}
+}
+
+// Init creates the topics, seed records and other resources of a cluster file before Start returns, and again after each
+// [Broker.Reset], like `blumfeld --init`. The file's ACLs take effect only with [Secure].
+func Init(path string) Option {
+	return func(s *settings) (err error) {
+		if s.init != nil {
+			return errors.New("a broker takes only one cluster file")
+		}
+		s.init, err = clusterfile.Load(path, os.Getenv)
+		return err
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/cli/secure"
-	"blumfeld/security/acl"
 	"blumfeld/security/sasl"
 )
 
@@ -61,8 +60,8 @@ func (b *Broker) TLS() *tls.Config { return b.secure().TLS() }
 // CAFile returns the path of the PEM-encoded CA certificate that clients must trust. It requires the [Secure] option.
 func (b *Broker) CAFile() string { return b.secure().CAFile() }
 
-// Client returns franz-go options for connecting as user, which must be "admin" or a name passed to [User]. It requires
-// the [Secure] option.
+// Client returns franz-go options for connecting as user, which must be "admin", a name passed to [User], or a user
+// of the [Init] file. It requires the [Secure] option.
 func (b *Broker) Client(user string) []kgo.Opt {
 	b.t.Helper()
 	settings := b.TLS()
@@ -80,11 +79,17 @@ func (b *Broker) secure() *secure.Site {
 	return b.site
 }
 
-// admit creates the users and the ACLs.
-func (b *Broker) admit(ctx context.Context, passwords map[string]string, bindings []acl.Binding) error {
+// admit creates the users and the ACLs of the options, and records all passwords for Client.
+func (b *Broker) admit(ctx context.Context, s settings) error {
+	b.passwords = make(map[string]string)
+	if s.init != nil {
+		for _, u := range s.init.Users {
+			b.passwords[u.Name] = string(u.Password)
+		}
+	}
 	name, password := b.site.Admin()
-	b.passwords = map[string]string{name: password}
-	if _, ok := passwords[name]; ok {
+	b.passwords[name] = password
+	if _, ok := s.passwords[name]; ok {
 		return fmt.Errorf("user %s already exists", name)
 	}
 	kafka, err := kgo.NewClient(b.Client(name)...)
@@ -93,7 +98,7 @@ func (b *Broker) admit(ctx context.Context, passwords map[string]string, binding
 	}
 	defer kafka.Close()
 	client := admin.New(kafka)
-	for name, password := range passwords {
+	for name, password := range s.passwords {
 		b.passwords[name] = password
 		if err := client.SetUser(ctx, admin.User{Name: name, Credentials: []admin.Credential{
 			{Mechanism: kadm.ScramSha256, Iterations: sasl.DefaultIterations}, {Mechanism: kadm.ScramSha512, Iterations: sasl.DefaultIterations},
@@ -101,8 +106,8 @@ func (b *Broker) admit(ctx context.Context, passwords map[string]string, binding
 			return fmt.Errorf("cannot create user %s: %w", name, err)
 		}
 	}
-	if len(bindings) == 0 {
+	if len(s.acls) == 0 {
 		return nil
 	}
-	return client.AddACLs(ctx, bindings)
+	return client.AddACLs(ctx, s.acls)
 }

@@ -69,6 +69,7 @@ func Start(t testing.TB, options ...Option) *Broker {
 	c := broker.Config{
 		Values: values,
 		Topics: s.topics,
+		Init:   s.init,
 		OpenStore: func(context.Context, string, int32, *slog.Logger) (store.Store, error) {
 			return store.NewMem(), nil
 		},
@@ -105,7 +106,7 @@ func Start(t testing.TB, options ...Option) *Broker {
 		number, _ := strconv.Atoi(port)
 		b.node = kmsg.MetadataResponseBroker{NodeID: started.NodeID, Host: host, Port: int32(number)}
 		if s.secure {
-			if err := b.admit(ctx, s.passwords, s.acls); err != nil {
+			if err := b.admit(ctx, s); err != nil {
 				t.Fatalf("kafkatest: %v", err)
 			}
 			if err := b.keepUsers(); err != nil {

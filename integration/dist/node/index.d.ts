@@ -1,6 +1,8 @@
 export interface Options {
   /** Each topic has the format of Blumfeld's flag --topic, for example "orders:6" or "prices:3,cleanup.policy=compact". */
   topics?: string[]
+  /** The path or file URL of a cluster file, as for the flag --init. */
+  init?: string | URL
   /** Properties of the broker, for example { 'auto.create.topics.enable': false }. */
   properties?: Record<string, string | number | boolean>
   /** Starts the broker with the flag --secure: clients need TLS, SCRAM and rights. The options users and acls imply this. */

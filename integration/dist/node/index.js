@@ -3,6 +3,7 @@
 const { execFile, execFileSync, spawn } = require('node:child_process')
 const { once } = require('node:events')
 const path = require('node:path')
+const { fileURLToPath } = require('node:url')
 const { promisify } = require('node:util')
 
 // wordsOf splits a rule like a shell.
@@ -69,7 +70,7 @@ function controls (program, flags) {
 }
 
 // index.d.ts explains the options and the result.
-exports.startBroker = async function startBroker ({ topics = [], properties = {}, secure = false, users = {}, acls = [] } = {}) {
+exports.startBroker = async function startBroker ({ topics = [], properties = {}, secure = false, users = {}, acls = [], init } = {}) {
   const arch = process.arch === 'x64' ? 'amd64' : process.arch
   const windows = process.platform === 'win32' // on ARM it emulates x86
   const program = path.join(__dirname, windows ? 'blumfeld-windows-amd64.exe' : `blumfeld-${process.platform}-${arch}`)
@@ -78,6 +79,7 @@ exports.startBroker = async function startBroker ({ topics = [], properties = {}
     '--temporary',
     ...(secure ? ['--secure'] : []),
     ...topics.map(topic => `--topic=${topic}`),
+    ...(init === undefined ? [] : [`--init=${init instanceof URL ? fileURLToPath(init) : init}`]),
     ...Object.entries(properties).map(([key, value]) => `--override=${key}=${value}`)
   ]
   // The broker ends when its standard input closes. The system also closes the pipe if this process is killed.

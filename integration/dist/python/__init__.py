@@ -98,11 +98,12 @@ def pytest_runtest_teardown() -> None:
 
 
 @contextlib.contextmanager
-def broker(*topics, properties=None, secure=False, users=None, acls=()):
+def broker(*topics, properties=None, secure=False, users=None, acls=(), init=None):
     """Runs a broker during a `with` block. The value is the address of the broker: host:port.
 
     A topic has the format of Blumfeld's flag --topic, for example "orders:6" or "prices:3,cleanup.policy=compact".
     The dict `properties` sets properties of the broker, for example {"auto.create.topics.enable": False}.
+    `init` is the path of a cluster file, as for the flag --init.
 
     With `secure`, `users` or `acls`, the broker has the flag --secure: clients need TLS, SCRAM and rights. The dict
     `users` has a password for each name. An ACL has the words of `blumfeld acl add`: "shop producer topic:orders".
@@ -110,6 +111,7 @@ def broker(*topics, properties=None, secure=False, users=None, acls=()):
     secure = secure or users or acls
     command = [_PROGRAM, "--temporary", *(["--secure"] if secure else [])]
     command += [f"--topic={topic}" for topic in topics]
+    command += [f"--init={os.fspath(init)}"] if init is not None else []
     command += [f"--override={key}={value}" for key, value in (properties or {}).items()]
     # The broker ends when its standard input closes. The system also closes the pipe if this process is killed.
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8") as process:

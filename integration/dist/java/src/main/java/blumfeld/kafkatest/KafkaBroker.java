@@ -55,6 +55,12 @@ public final class KafkaBroker implements BeforeAllCallback, BeforeEachCallback,
     return this;
   }
 
+  /** Creates the topics, seed records and other resources of a cluster file at startup and after each reset, like --init. */
+  public KafkaBroker init(Path clusterFile) {
+    flags.add("--init=" + clusterFile);
+    return this;
+  }
+
   /** Starts the broker with --secure, which enforces TLS, SCRAM and ACLs. The admin user is a super user. */
   public KafkaBroker secure() {
     flags.add("--secure");
@@ -75,16 +81,26 @@ public final class KafkaBroker implements BeforeAllCallback, BeforeEachCallback,
 
   /** Returns client properties for connecting to a secure broker as admin or as a user created with {@link #user}. */
   public Properties clientProperties(String user) {
+    if (user.equals("admin")) return adminProperties();
+    if (!passwords.containsKey(user)) throw new IllegalArgumentException("unknown user " + user);
+    return clientProperties(user, passwords.get(user));
+  }
+
+  /** Returns client properties for connecting to a secure broker as any user, such as one from the {@link #init} file. */
+  public Properties clientProperties(String user, String password) {
+    Properties properties = adminProperties();
+    properties.put("sasl.jaas.config",
+        "org.apache.kafka.common.security.scram.ScramLoginModule required username=" + quote(user) + " password=" + quote(password) + ";");
+    return properties;
+  }
+
+  private Properties adminProperties() {
     Properties properties = new Properties();
     try (InputStream file = Files.newInputStream(clientFolder.resolve("client.properties"))) {
       properties.load(file);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    if (user.equals("admin")) return properties;
-    if (!passwords.containsKey(user)) throw new IllegalArgumentException("unknown user " + user);
-    properties.put("sasl.jaas.config",
-        "org.apache.kafka.common.security.scram.ScramLoginModule required username=" + quote(user) + " password=" + quote(passwords.get(user)) + ";");
     return properties;
   }
 

@@ -79,7 +79,9 @@ final class Cluster {
   }
 
   private void launch(Path file) throws IOException {
-    ProcessBuilder builder = KafkaBroker.command("--temporary", "--config", file.toString()).redirectErrorStream(true);
+    List<String> flags = new ArrayList<>(plan.flags);
+    flags.add("--config=" + file);
+    ProcessBuilder builder = KafkaBroker.command(flags.toArray(String[]::new)).redirectErrorStream(true);
     builder.environment().remove("KAFKA_OPTS"); // Kafka in this JVM would not see it
     String logins = System.getProperty(JAAS_FILE);
     if (logins != null) builder.environment().put("KAFKA_OPTS", "-D" + JAAS_FILE + "=\"" + logins + "\"");

@@ -22,6 +22,7 @@ import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.TopicExistsException;
 import org.springframework.kafka.test.core.BrokerAddress;
 import org.springframework.util.Assert;
 
@@ -124,7 +125,10 @@ public abstract class EmbeddedBlumfeld {
     // A restart keeps the ports, because cached test contexts still use them.
     if (!kraft) ports = cluster.addresses().stream().mapToInt(BrokerAddress::getPort).toArray();
     try {
-      throwFirst(create(withDefaults(topics)));
+      Map<String, Exception> results = create(withDefaults(topics));
+      // A test lists the topics of its cluster file to use them with consumeFromEmbeddedTopics.
+      if (properties.containsKey(Plan.INIT)) results.values().removeIf(e -> e != null && e.getCause() instanceof TopicExistsException);
+      throwFirst(results);
     } catch (RuntimeException e) {
       destroy(); // nobody else gets the broker
       throw e;

@@ -1,5 +1,6 @@
 package blumfeld.spring;
 
+import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -16,16 +17,20 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.springframework.kafka.test.core.BrokerAddress;
+import org.springframework.util.ResourceUtils;
 
 /** Turns what a test asks of the embedded Kafka into the properties and the address of each node. */
 final class Plan {
   /** Kafka's test kit overrides these too. Each node has a temporary directory, and its id is its index. */
   private static final Set<String> OURS = Set.of("log.dir", "log.dirs", "metadata.log.dir", "node.id", "broker.id", "process.roles",
       "controller.quorum.voters", "controller.quorum.bootstrap.servers", "port");
+  /** Names the cluster file among the broker properties, because the annotation has no other place for it. */
+  static final String INIT = "blumfeld.init";
   private static final String KIT_LISTENER = "EXTERNAL"; // that of Kafka's test kit, which ignores the port in `listeners`
   private static final Set<String> PROTOCOLS = Set.of("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL");
 
   final List<Map<String, String>> nodes = new ArrayList<>();
+  final List<String> flags = new ArrayList<>(List.of("--temporary")); // of each node
   final List<BrokerAddress> addresses = new ArrayList<>();
   final List<String> warnings = new ArrayList<>();
 
@@ -66,6 +71,7 @@ final class Plan {
     this.kraft = kraft;
     this.ports = ports;
     this.given = given;
+    if (given.containsKey(INIT)) flags.add("--init=" + locate(given.get(INIT).trim()));
     controllerNames = split(given.getOrDefault("controller.listener.names", "CONTROLLER").toUpperCase(Locale.ROOT));
     Listener usual = kraft ? new Listener(KIT_LISTENER, "localhost", 0) : new Listener("PLAINTEXT", "localhost", 0);
     listeners = forClients(given.getOrDefault("listeners", usual.toString()));
@@ -81,9 +87,18 @@ final class Plan {
     }
   }
 
+  /** Returns the path of a file that is given as a path, or as a classpath: or file: URL. */
+  private static String locate(String location) {
+    try {
+      return ResourceUtils.getFile(location).getPath();
+    } catch (FileNotFoundException e) {
+      throw new IllegalArgumentException(INIT + ": " + e.getMessage(), e);
+    }
+  }
+
   private Map<String, String> shared(int partitions) {
     Map<String, String> p = new HashMap<>(given);
-    p.keySet().removeIf(key -> OURS.contains(key) || key.startsWith("zookeeper."));
+    p.keySet().removeIf(key -> OURS.contains(key) || key.equals(INIT) || key.startsWith("zookeeper."));
     int count = ports.length;
     if (beforeKafka4) p.putIfAbsent("blumfeld.kafka.defaults", "3");
     p.putIfAbsent("num.partitions", "" + partitions);

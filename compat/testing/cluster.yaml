@@ -1,0 +1,7 @@
+topics:
+  prices:
+    records: [{value: seeded}]
+users:
+  shop: {password: {env: SHOP_PASSWORD}}
+acls:
+  - {principal: shop, allow: read, resources: ["topic:prices"]}
