@@ -1,0 +1,4 @@
+FROM scratch
+COPY billing /
+USER 1000
+ENTRYPOINT ["/billing"]
