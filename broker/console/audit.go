@@ -13,6 +13,9 @@ import (
 	"blumfeld/internal/audit/collect"
 )
 
+// eventsPerPage is small, because the page contains the details of every event.
+const eventsPerPage = 50
+
 type auditPage struct {
 	collect.Page
 	Filter url.Values // the filter fields that are not empty, as the user has written them
@@ -66,6 +69,7 @@ func auditQuery(filter url.Values, older string, now time.Time) (q audit.Query, 
 		Resource:     filter.Get("resource"),
 		Result:       audit.Result(filter.Get("result")),
 		ChangesOnly:  filter.Has("changes"),
+		Limit:        eventsPerPage,
 	}
 	if q.Result != "" && !slices.Contains(audit.Results(), q.Result) {
 		return q, invalidField("Unknown result %.40q.", q.Result)

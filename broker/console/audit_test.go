@@ -91,9 +91,9 @@ func TestAuditPaging(t *testing.T) {
 	s := openSecure(t)
 	grant := admin.Grant{User: "alice", Operations: "read"}
 	var want []string
-	for i := range 230 {
+	for i := range 130 {
 		grant.Resources = append(grant.Resources, fmt.Sprintf("group:g%03d", i))
-		want = append(want, fmt.Sprintf("g%03d", 229-i))
+		want = append(want, fmt.Sprintf("g%03d", 129-i))
 	}
 	bindings, err := grant.ACLs()
 	if err != nil {
@@ -119,7 +119,7 @@ func TestAuditPaging(t *testing.T) {
 			address = html.UnescapeString(next[1])
 		}
 	}
-	if !slices.Equal(got, want) || !slices.Equal(sizes, []int{100, 100, 30}) {
+	if !slices.Equal(got, want) || !slices.Equal(sizes, []int{50, 50, 30}) {
 		t.Errorf("pages of %v events: %v", sizes, got)
 	}
 }

@@ -116,11 +116,11 @@ export async function access(suite) {
     assert.doesNotMatch(await admin.content(), /-secret/)
   })
   await suite.test('the audit log has older pages', async () => {
-    await createACLs(admin, 'billing', 'producer', ...Array.from({ length: 40 }, (_, i) => `topic:many-${i}`))
+    await createACLs(admin, 'billing', 'producer', ...Array.from({ length: 20 }, (_, i) => `topic:many-${i}`))
     await admin.goto('audit?resource=many-*')
     await click(admin, 'link', 'Older events')
     await admin.getByRole('link', { name: 'Newest events' }).waitFor()
-    assert.equal(await admin.locator('.record').count(), 20)
+    assert.equal(await admin.locator('.record').count(), 10)
     await inspector.goto('audit')
     await inspector.locator('summary').first().press('Enter')
     await inspect(inspector)
