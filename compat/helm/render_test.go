@@ -20,37 +20,36 @@ import (
 )
 
 const (
-	chart   = "../../deploy/helm/blumfeld"
-	release = "kafka"
-	space   = "shop" // the namespace of Kubernetes
+	chart     = "../../deploy/helm/blumfeld"
+	release   = "kafka"
+	namespace = "shop"
 )
 
-// object has the fields of all kinds of objects that the tests read.
+// object is a Kubernetes object.
 type object struct {
-	Kind     string
-	Metadata meta
-	Status   struct{ ReadyReplicas int }
-	Data     map[string]string
-	Spec     struct {
-		// Of a Service.
-		ClusterIP                string
-		PublishNotReadyAddresses bool
-		Selector                 map[string]any
-		Ports                    []struct {
-			Port, NodePort int
-			TargetPort     string
-		}
-		// Of a StatefulSet.
-		Replicas                         int
-		ServiceName, PodManagementPolicy string
-		Template                         json.RawMessage
-		VolumeClaimTemplates             []struct{ Metadata meta }
-	}
+	Kind     string `json:"kind"`
+	Metadata struct {
+		Name        string            `json:"name"`
+		Namespace   string            `json:"namespace"`
+		Labels      map[string]string `json:"labels"`
+		Annotations map[string]string `json:"annotations"`
+	} `json:"metadata"`
+	Data       map[string]string `json:"data"`
+	BinaryData map[string][]byte `json:"binaryData"`
+	Spec       map[string]any    `json:"spec"`
+	Status     map[string]any    `json:"status,omitempty"`
 }
 
-type meta struct {
-	Name                string
-	Labels, Annotations map[string]string
+// expect checks that the object, as JSON with sorted keys, contains each of the fragments.
+func (o object) expect(t *testing.T, fragments ...string) {
+	t.Helper()
+	text, err := json.Marshal(o)
+	check(t, err)
+	for _, want := range fragments {
+		if !strings.Contains(string(text), want) {
+			t.Errorf("the %s lacks %s:\n%s", o.Kind, want, text)
+		}
+	}
 }
 
 type objects []object
@@ -71,36 +70,43 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// helm runs the program with these values, and without the user's configuration. The error has its complaints.
+// helm runs the program with these values, and without the user's configuration. The error includes its output.
 func helm(t *testing.T, values string, args ...string) ([]byte, error) {
-	cmd := exec.CommandContext(t.Context(), os.Getenv("HELM"), append(args, chart, "--namespace", space, "--values", "-")...)
-	var complaints strings.Builder
-	cmd.Env, cmd.Stdin, cmd.Stderr = []string{"HOME=" + t.TempDir()}, strings.NewReader(values), &complaints
+	args = append(args, "--namespace", namespace, "--kube-version", "1.28.0", "--values", "-")
+	cmd := exec.CommandContext(t.Context(), os.Getenv("HELM"), args...)
+	var stderr strings.Builder
+	cmd.Env, cmd.Stdin, cmd.Stderr = []string{"HOME=" + t.TempDir()}, strings.NewReader(values), &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		err = fmt.Errorf("helm: %w\n%s%s", err, out, &complaints)
+		err = fmt.Errorf("helm: %w\n%s%s", err, out, &stderr)
 	}
 	return out, err
 }
 
-// manifests returns the manifests of an upgrade. The function `lookup` of the chart finds the Secrets and the StatefulSet in `existing`.
-func manifests(t *testing.T, values string, existing objects) ([]byte, error) {
+// upgrade renders the chart in dir with access to a cluster, in which `lookup` finds the existing objects.
+func upgrade(t *testing.T, dir, values string, existing objects) ([]byte, error) {
 	t.Helper()
 	server := httptest.NewServer(apiServer(existing))
 	defer server.Close()
+	const kubeconfig = "{current-context: c, contexts: [{name: c, context: {cluster: c}}], " +
+		"clusters: [{name: c, cluster: {server: %q}}]}"
 	config := filepath.Join(t.TempDir(), "config")
-	check(t, os.WriteFile(config, fmt.Appendf(nil,
-		"{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: %q}}]}", server.URL), 0o600))
-	return helm(t, "image: blumfeld\n"+values, "template", release, "--kubeconfig", config, "--dry-run=server", "--is-upgrade",
-		"--disable-openapi-validation", "--kube-version", "1.28.0")
+	check(t, os.WriteFile(config, fmt.Appendf(nil, kubeconfig, server.URL), 0o600))
+	return helm(t, values, "template", release, dir,
+		"--kubeconfig", config, "--dry-run=server", "--is-upgrade", "--disable-openapi-validation")
 }
 
-// render returns the objects in the manifests.
-func render(t *testing.T, values string, existing objects) (all objects) {
+// render returns the objects of an upgrade of the chart.
+func render(t *testing.T, values string, existing objects) objects {
 	t.Helper()
-	out, err := manifests(t, values, existing)
+	out, err := upgrade(t, chart, "image: blumfeld\n"+values, existing)
 	check(t, err)
-	documents := yaml.NewDecoder(bytes.NewReader(out))
+	return parse(t, out)
+}
+
+func parse(t *testing.T, manifests []byte) (all objects) {
+	t.Helper()
+	documents := yaml.NewDecoder(bytes.NewReader(manifests))
 	documents.SetStrict(true)
 	for {
 		var document any
@@ -109,7 +115,7 @@ func render(t *testing.T, values string, existing objects) (all objects) {
 			return all
 		}
 		check(t, err)
-		text, err := json.Marshal(withTextKeys(document))
+		text, err := json.Marshal(withStringKeys(document))
 		check(t, err)
 		var o object
 		check(t, json.Unmarshal(text, &o))
@@ -117,50 +123,59 @@ func render(t *testing.T, values string, existing objects) (all objects) {
 	}
 }
 
-func withTextKeys(value any) any {
+func withStringKeys(value any) any {
 	switch v := value.(type) {
 	case map[any]any:
 		m := map[string]any{}
 		for key, element := range v {
-			m[fmt.Sprint(key)] = withTextKeys(element)
+			m[fmt.Sprint(key)] = withStringKeys(element)
 		}
 		return m
 	case []any:
 		for i := range v {
-			v[i] = withTextKeys(v[i])
+			v[i] = withStringKeys(v[i])
 		}
 	}
 	return value
 }
 
-// apiServer answers what helm asks Kubernetes while it renders.
+// apiServer serves what helm requests from Kubernetes while it renders.
 func apiServer(existing objects) http.Handler {
 	type m = map[string]any
-	pages := m{"/version": m{"major": "1", "minor": "28", "gitVersion": "v1.28.0"}, "/api": m{"versions": []string{"v1"}}}
+	pages := m{
+		"/version": m{"major": "1", "minor": "28", "gitVersion": "v1.28.0"},
+		"/api":     m{"versions": []string{"v1"}},
+	}
 	var groups []m
-	for version, kinds := range map[string][]string{"v1": {"Secret", "ConfigMap", "Service"}, "apps/v1": {"StatefulSet"}, "policy/v1": {"PodDisruptionBudget"}} {
+	for version, kinds := range map[string][]string{
+		"v1":                           {"Secret", "ConfigMap", "Service", "Pod"},
+		"apps/v1":                      {"StatefulSet"},
+		"policy/v1":                    {"PodDisruptionBudget"},
+		"rbac.authorization.k8s.io/v1": {"Role", "RoleBinding"},
+		"networking.k8s.io/v1":         {"NetworkPolicy"},
+		"monitoring.coreos.com/v1":     {"ServiceMonitor", "PrometheusRule"},
+	} {
+		path := "/api/" + version
+		if group, _, ok := strings.Cut(version, "/"); ok {
+			path = "/apis/" + version
+			groups = append(groups, m{"name": group, "versions": []m{{"groupVersion": version, "version": "v1"}}})
+		}
 		var resources []m
 		for _, kind := range kinds {
-			resources = append(resources, m{"name": strings.ToLower(kind) + "s", "kind": kind, "namespaced": true})
-		}
-		path := "/api/"
-		if group, _, ok := strings.Cut(version, "/"); ok {
-			path, groups = "/apis/", append(groups, m{"name": group, "versions": []m{{"groupVersion": version, "version": "v1"}}})
-		}
-		pages[path+version] = m{"groupVersion": version, "resources": resources}
-	}
-	pages["/apis"] = m{"groups": groups}
-	for _, o := range existing {
-		if o.Kind == "StatefulSet" {
-			pages["/apis/apps/v1/namespaces/"+space+"/statefulsets/"+o.Metadata.Name] = m{
-				"apiVersion": "apps/v1", "kind": o.Kind, "metadata": m{"annotations": o.Metadata.Annotations},
-				"spec": m{"replicas": o.Spec.Replicas}, "status": m{"readyReplicas": o.Status.ReadyReplicas},
+			plural := strings.ToLower(kind) + "s"
+			resources = append(resources, m{"name": plural, "kind": kind, "namespaced": true})
+			list := path + "/namespaces/" + namespace + "/" + plural
+			pages[list] = m{"apiVersion": version, "kind": kind + "List", "items": []m{}}
+			for _, o := range existing {
+				if o.Kind == kind {
+					pages[list+"/"+o.Metadata.Name] = o
+				}
 			}
 		}
-		if o.Kind == "Secret" {
-			pages["/api/v1/namespaces/"+space+"/secrets/"+o.Metadata.Name] = m{"apiVersion": "v1", "kind": o.Kind, "data": o.Data}
-		}
+		pages[path] = m{"groupVersion": version, "resources": resources}
 	}
+	pages["/apis"] = m{"groups": groups}
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		page, ok := pages[r.URL.Path]
 		if !ok {
