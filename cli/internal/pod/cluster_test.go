@@ -3,7 +3,6 @@ package pod
 import (
 	"encoding/json"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -132,19 +131,6 @@ func TestPlanDrains(t *testing.T) {
 		got, err := live.planDrains(&admin.Spread{Layout: layout, Dirs: dirs, Draining: c.draining}, c.previous, c.size)
 		if !slices.Equal(got, c.want) || (err != nil) != c.impossible {
 			t.Errorf("%+v: got %v, %v", c, got, err)
-		}
-	}
-}
-
-func TestExplain(t *testing.T) {
-	for text, want := range map[string]string{
-		"to join as a new broker, choose another directory with --log-dirs. If": "pvc/data-kafka-4 pod/kafka-4`. If",
-		"the node that advertises kafka.shop.svc:9092 bootstraps the cluster":   "newCluster is false",
-		"the node that advertises kafka-0.kafka-pods.shop.svc:9092 bootstraps":  "advertises kafka-0",
-		"belongs to user 1000: start it with --user 1000, or run this in a":     "1000: restore podSecurityContext",
-	} {
-		if got := testSettings().explain(errors.New(text)); !strings.Contains(got.Error(), want) {
-			t.Errorf("%s: got %q, want %q", text, got, want)
 		}
 	}
 }

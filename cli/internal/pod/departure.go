@@ -14,12 +14,12 @@ const (
 	pollInterval = time.Second
 	// settleTime lets pods that are deleted together find each other ready, so that none waits for a replacement.
 	settleTime = 2 * time.Second
-	// apiPatience is how long a pod tries to reach the API server before it assumes a restart.
-	apiPatience = 30 * time.Second
-	// quorumPatience outlasts the election of a controller.
-	quorumPatience = 10 * time.Second
-	// removalPatience is how long a removed broker gets to notice its removal.
-	removalPatience = 15 * time.Second
+	// apiTimeout is how long a pod tries to reach the API server before it assumes a restart.
+	apiTimeout = 30 * time.Second
+	// quorumTimeout outlasts the election of a controller.
+	quorumTimeout = 10 * time.Second
+	// removalTimeout is how long a removed broker gets to notice its removal.
+	removalTimeout = 15 * time.Second
 	// logInterval is how often an unchanged reason for waiting is logged.
 	logInterval = time.Minute
 )
@@ -83,6 +83,9 @@ func (d *departure) wait(ctx context.Context) {
 		}
 		backoff.Sleep(ctx, pollInterval)
 	}
+	if d.size < 0 {
+		d.logger.Warn("stopping without a drain, because the size of the StatefulSet is unknown")
+	}
 	backoff.Sleep(ctx, settleTime)
 }
 
@@ -104,7 +107,7 @@ func (d *departure) obstacle(ctx context.Context) string {
 			return "" // the namespace is being deleted, with the pod's permissions and its host name
 		}
 		return d.drain(ctx)
-	case d.size < 0 && !denied && d.unknownSize.elapsed(true) < apiPatience:
+	case d.size < 0 && !denied && d.unknownSize.elapsed(true) < apiTimeout:
 		return fmt.Sprintf("cannot read the size of the StatefulSet: %v", err)
 	}
 	return d.restart(ctx)
@@ -120,7 +123,7 @@ func (d *departure) drain(ctx context.Context) string {
 	err := d.resize(ctx)
 	removed := errors.Is(err, errNotMember)
 	switch {
-	case d.notMember.elapsed(removed) >= removalPatience:
+	case d.notMember.elapsed(removed) >= removalTimeout:
 		return ""
 	case err == nil || removed:
 		return fmt.Sprintf("draining, because replicas was lowered to %d", d.size)
@@ -150,7 +153,7 @@ func (d *departure) restart(ctx context.Context) string {
 	if !waiting || !d.cluster.Ready(ctx, d.ordinal) {
 		return ""
 	}
-	if d.noQuorum.elapsed(d.cluster.LacksQuorum(ctx)) >= quorumPatience {
+	if d.noQuorum.elapsed(d.cluster.LacksQuorum(ctx)) >= quorumTimeout {
 		return "" // there is no majority left to protect
 	}
 	return fmt.Sprintf("waiting for pod %d", awaited)

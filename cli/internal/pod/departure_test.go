@@ -92,28 +92,28 @@ func TestDeparture(t *testing.T) {
 		},
 		"restart does not wait without a quorum": {
 			timeline: []state{{size: 5, down: []int32{0, 1}, noQuorum: true}},
-			stops:    quorumPatience,
+			stops:    quorumTimeout,
 		},
 		"restart outwaits an election": {
 			timeline: []state{
 				{size: 5, down: []int32{0}, noQuorum: true},
-				{from: quorumPatience / 2, size: 5, down: []int32{0}},
+				{from: quorumTimeout / 2, size: 5, down: []int32{0}},
 				{from: minute, size: 5},
 			},
 			stops: minute,
 		},
 		"unreachable API server": {
 			timeline: []state{{sizeErr: unreachable}},
-			stops:    apiPatience,
+			stops:    apiTimeout,
 		},
 		"drain outlasts the wait of a restart": {
 			timeline: []state{{size: 3}, {from: 30 * minute, size: 3, resizeErr: errNotMember}},
-			stops:    30*minute + removalPatience,
+			stops:    30*minute + removalTimeout,
 			resizes:  "3>3",
 		},
 		"drain starts after an API error, and survives an expired token": {
 			timeline: []state{
-				{sizeErr: unreachable}, {from: apiPatience / 2, size: 3}, {from: minute, sizeErr: errDenied},
+				{sizeErr: unreachable}, {from: apiTimeout / 2, size: 3}, {from: minute, sizeErr: errDenied},
 			},
 			stops:   forever,
 			resizes: "3>3",

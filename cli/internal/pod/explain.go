@@ -17,8 +17,9 @@ func (s Settings) explain(err error) error {
 	text := err.Error()
 	for _, rule := range []struct{ pattern, advice string }{
 		{
-			`choose another directory with --log-dirs`,
-			fmt.Sprintf("delete this volume with `kubectl -n %s delete pvc/data-%s pod/%[2]s`", s.Namespace, name),
+			`to join as a new broker, choose another directory with --log-dirs`,
+			"to join as a new broker, delete this volume with " +
+				fmt.Sprintf("`kubectl -n %s delete pvc/data-%s pod/%[2]s`", s.Namespace, name),
 		},
 		{
 			`the node that advertises ` + service + ` bootstraps the cluster`,
