@@ -31,7 +31,8 @@ func runBroker(ctx context.Context, c *call.Call, f *flags) error {
 	return pod.Run(ctx, c, newLogger(c.Err, slog.LevelInfo, json), broker)
 }
 
-// fillSecretCommand returns the command of the Helm chart's Job.
+// fillSecretCommand returns the command of the Helm chart's Job. The chart's before-stop script recognizes an image
+// that has package pod by the words "Kubernetes Secret" in the help.
 func fillSecretCommand(c *call.Call) *cobra.Command {
 	return &cobra.Command{
 		Use:    "fill-secret CREDENTIALS NAMESPACE NAME KEY…",

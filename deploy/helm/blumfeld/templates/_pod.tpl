@@ -99,6 +99,9 @@ spec:
         {{- range .Values.env }}
         - {{ toJson . }}
         {{- end }}
+      lifecycle:
+        preStop:
+          exec: { command: [sh, /etc/blumfeld/config/before-stop, "{{ $stopWait }}", {{ include "blumfeld.domain" . }}] }
       ports:
         - { name: kafka, containerPort: 9092 }
         {{- if .Values.outside.host }}
