@@ -4,7 +4,6 @@ package kubernetes
 
 import (
 	"os"
-	"strings"
 	"testing"
 )
 
@@ -13,7 +12,8 @@ func TestRenderedManifests(t *testing.T) {
 	r := newRelease(t)
 	apply := func(values string) {
 		t.Helper()
-		manifests := r.must(withTopic+values, "helm", append([]string{"template", "kafka", chart}, r.valueFiles()...)...)
+		args := append([]string{"template", "kafka", chart}, r.valueFiles()...)
+		manifests := r.must(withTopic+values, "helm", args...)
 		r.must(manifests, "kubectl", "apply", "-f", "-")
 	}
 	apply("")
@@ -44,16 +44,17 @@ func TestDependency(t *testing.T) {
 	check(t, os.CopyFS(parent+"/charts/blumfeld", os.DirFS(chart)))
 	deploy := func(values string) {
 		t.Helper()
-		r.must(values, "helm", "upgrade", "--install", "shop", parent, "--values", "-", "--wait", "--timeout", patience.String())
+		r.must(values, "helm", "upgrade", "--install", "shop", parent, "--values", "-", "--wait")
 	}
 
 	deploy("blumfeld: {enabled: false}")
-	if objects := r.kubectl("get", "statefulsets,services,secrets", "-l", "app.kubernetes.io/name=blumfeld"); objects != "" {
+	objects := r.kubectl("get", "statefulsets,services,secrets", "-l", "app.kubernetes.io/name=blumfeld")
+	if objects != "" {
 		t.Errorf("a disabled dependency creates:\n%s", objects)
 	}
 
 	// This network plugin does not enforce the policy, but the API server validates it.
-	deploy("blumfeld: {enabled: true, replicas: 1, networkPolicy: {enabled: true}, " + strings.TrimPrefix(baseValues, "{"))
+	deploy("blumfeld: {enabled: true, replicas: 1, networkPolicy: {enabled: true}, image: " + currentImage + "}")
 	r.kubectl("get", "statefulset/shop-blumfeld", "networkpolicy/shop-blumfeld")
 	r.must("", "helm", "test", "shop")
 

@@ -96,8 +96,9 @@ func load(name string, config imageConfig, layer []byte) error {
 	if err != nil {
 		return err
 	}
+	manifest := fmt.Appendf(nil, `[{"RepoTags": [%q], "Config": "config", "Layers": ["layer"]}]`, name)
 	image, err := archive(fstest.MapFS{
-		"manifest.json": {Data: fmt.Appendf(nil, `[{"RepoTags": [%q], "Config": "config", "Layers": ["layer"]}]`, name)},
+		"manifest.json": {Data: manifest},
 		"config":        {Data: description},
 		"layer":         {Data: layer},
 	})

@@ -99,6 +99,10 @@ func (s *setup) isolateSys(groups cgroups) {
 		}
 		s.mkdir(g.mountPoint())
 		s.run("mount", "-t", "cgroup", "-o", options, "cgroup", g.mountPoint())
+		if g.has("cpu") { // otherwise all pods together weigh as much as one thread of kubectl
+			s.mkdir(g.mountPoint() + "/k8s.io")
+			s.write(g.mountPoint()+"/k8s.io/cpu.shares", "8192")
+		}
 	}
 }
 

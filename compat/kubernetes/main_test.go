@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 var (
@@ -46,6 +48,9 @@ func runInNamespaces() (err error) {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
+	if err := outliveParent(); err != nil {
+		return err
+	}
 	state, err := os.MkdirTemp("", "blumfeld-kubernetes-")
 	if err != nil {
 		return err
@@ -72,6 +77,14 @@ func runInNamespaces() (err error) {
 		Pdeathsig: syscall.SIGKILL,
 	}
 	return cmd.Run()
+}
+
+// outliveParent lets this process clean up even if the caller's process group is killed: it gets SIGTERM instead.
+func outliveParent() error {
+	if err := unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGTERM), 0, 0, 0); err != nil {
+		return err
+	}
+	return unix.Setpgid(0, 0)
 }
 
 func runOnNode(m *testing.M, state string) error {

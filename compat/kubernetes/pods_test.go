@@ -58,9 +58,16 @@ func (r *release) loseVolume(ordinal int) {
 	lost := r.get(claim, ".metadata.uid")
 	r.kubectl("delete", claim, "--wait=false")
 	r.killPods(ordinal)
+	r.awaitReplaced(claim, lost)
+}
+
+// awaitReplaced waits until an object exists with another UID.
+func (r *release) awaitReplaced(object, oldUID string) {
+	r.t.Helper()
 	eventually(r.t, func() error {
-		if uid := r.kubectl("get", claim, "--ignore-not-found", "-o", "jsonpath={.metadata.uid}"); uid == "" || uid == lost {
-			return fmt.Errorf("%s has not been replaced", claim)
+		uid := r.kubectl("get", object, "--ignore-not-found", "-o", "jsonpath={.metadata.uid}")
+		if uid == "" || uid == oldUID {
+			return fmt.Errorf("%s has not been replaced", object)
 		}
 		return nil
 	})

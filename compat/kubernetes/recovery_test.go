@@ -9,8 +9,11 @@ import (
 	"blumfeld/integration/wait"
 )
 
-// stoppedMessage is what a pod logs if the value `stopped` lists it.
-const stoppedMessage = "The broker is stopped"
+// What a pod logs.
+const (
+	stoppedMessage = "The broker is stopped" // if the value `stopped` lists it
+	servingMessage = "Blumfeld serves"
+)
 
 func TestLostVolume(t *testing.T) {
 	r := newRelease(t)
@@ -65,7 +68,7 @@ func TestRecoverQuorum(t *testing.T) {
 		t.Fatalf("recover-quorum printed:\n%s", out)
 	}
 	r.upgrade("stopped: [0, 1]")
-	r.awaitLog(2, "Blumfeld serves")
+	r.awaitLog(2, servingMessage)
 	r.upgrade("stopped: []")
 	r.awaitRollout()
 	// The recovered metadata cannot prove that the surviving replica is complete. Here it is.
@@ -101,4 +104,7 @@ func TestAcceptLoss(t *testing.T) {
 	r.upgrade("stopped: []")
 	r.awaitHealthy(1)
 	r.exec(0, "echo new | blumfeld produce lost")
+	if got := r.exec(0, "blumfeld consume lost --exit"); got != "new\n" {
+		t.Errorf("the topic has %q, want only the new record", got)
+	}
 }

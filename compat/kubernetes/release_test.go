@@ -30,8 +30,7 @@ type release struct {
 // newRelease creates the namespace, and runs the test in parallel with others.
 func newRelease(t *testing.T) *release {
 	t.Parallel()
-	name := strings.NewReplacer("/", "-", "_", "-").Replace(strings.TrimPrefix(t.Name(), "Test"))
-	r := &release{t: t, namespace: strings.ToLower(name) + "-" + strings.ToLower(rand.Text()[:4])}
+	r := &release{t: t, namespace: strings.ToLower(t.Name() + "-" + rand.Text()[:4])}
 	r.kubectl("create", "namespace", r.namespace)
 	r.kubectl("label", "namespace", r.namespace, "pod-security.kubernetes.io/enforce=restricted")
 	t.Cleanup(r.remove)

@@ -38,7 +38,12 @@ func TestRollingRestartWaitsForOtherPods(t *testing.T) {
 	r.kubectl("rollout", "restart", "statefulset/kafka")
 	r.awaitLog(2, "waiting for pod 0")
 	w.advance()
+	waiting := r.get("pod/kafka-2", ".metadata.uid")
 	r.upgrade("stopped: []")
+	r.awaitReplaced("pod/kafka-2", waiting)
+	if log := r.kubectl("logs", "kafka-0"); !strings.Contains(log, servingMessage) {
+		t.Errorf("pod 2 has stopped before pod 0 was back:\n%s", log)
+	}
 	r.awaitHealthy(3)
 	w.awaitReplicated()
 	w.finish()

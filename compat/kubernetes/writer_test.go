@@ -130,7 +130,7 @@ func (w *writer) verify() {
 			// A lost or duplicated record shifts all later ones.
 			want := record.Offset*partitions + int64(record.Partition)
 			if string(record.Value) != strconv.FormatInt(want, 10) {
-				w.t.Fatalf("partition %d has %s at offset %d, want %d", record.Partition, record.Value, record.Offset, want)
+				w.t.Fatalf("record %d@%d is %s, want %d", record.Partition, record.Offset, record.Value, want)
 			}
 			if want < written {
 				missing--

@@ -11,7 +11,7 @@ import (
 
 func TestKeyDirectoryBecomesLocation(t *testing.T) {
 	dir, other := t.TempDir(), t.TempDir()
-	for _, path := range []string{filepath.Join(dir, "tls.key"), filepath.Join(dir, "tls.crt"), filepath.Join(other, "tls.crt")} {
+	for _, path := range []string{dir + "/tls.key", dir + "/tls.crt", other + "/tls.crt"} {
 		if err := os.WriteFile(path, []byte(filepath.Base(path)), 0o600); err != nil {
 			t.Fatal(err)
 		}

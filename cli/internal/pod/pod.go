@@ -18,9 +18,9 @@ import (
 // images that predate it.
 const Variable = "BLUMFELD_POD"
 
-// lingerTime keeps the pod's IP address alive after its broker has stopped, if other brokers remain. A client that still
-// expects the broker there is refused, and switches to another one. Once the pod is gone, packets to its address are
-// dropped, and the client would wait for its dial timeout instead.
+// lingerTime keeps the pod's IP address alive after its broker has stopped, if other brokers remain. A client that
+// still expects the broker there is refused, and switches to another one. Once the pod is gone, packets to its address
+// are dropped, and the client would wait for its dial timeout instead.
 const lingerTime = 5 * time.Second
 
 // Settings describe a pod of the chart.
