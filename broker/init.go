@@ -31,6 +31,7 @@ func (n *node) newInitializer(s *server.Server, schemas *registry.Service) *star
 	return &startfile.Initializer{
 		Apply:      func(ctx context.Context) error { return target.CreateMissing(ctx, n.Init) },
 		SingleNode: n.cluster.Alone(),
+		Standalone: target.Standalone,
 		Restarted:  restarted,
 		Logger:     n.Logger,
 	}

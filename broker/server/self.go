@@ -18,7 +18,7 @@ func (s *Server) DialSelf() (net.Conn, error) {
 
 	deps := s.opts.Deps
 	clientEnd, serverEnd := net.Pipe()
-	conn := &nodeConn{admittedConn{Conn: serverEnd}}
+	conn := &nodeConn{admittedConn{Conn: selfConn{serverEnd}}}
 	conn.entry = door.Entry{
 		Conn:     conn,
 		Identity: api.Identity{Principal: fmt.Sprintf("Node:%d", deps.NodeID), Node: true},
@@ -26,3 +26,9 @@ func (s *Server) DialSelf() (net.Conn, error) {
 	s.accept(conn, deps.InterBrokerListener, false /* loopback */)
 	return clientEnd, nil
 }
+
+// selfConn has an empty client address, so that logs do not show the pipe as a host.
+type selfConn struct{ net.Conn }
+
+// RemoteAddr implements net.Conn.
+func (selfConn) RemoteAddr() net.Addr { return &net.IPAddr{} }

@@ -24,7 +24,8 @@ const patience = 10 * time.Second
 // The goal is that a ready broker has everything in its file, but that the file never prolongs an outage:
 //
 //   - A single node applies the file before it accepts connections, so that no client can auto-create one of its topics
-//     or write ahead of the seed records. It fails to start if the file is rejected.
+//     or write ahead of the seed records. It fails to start if the file is rejected, or if a new standalone node
+//     keeps failing, because it has no other broker to wait for.
 //   - A member of a cluster applies the file while it serves, because the other brokers need it as a replica. It is not
 //     ready until an attempt succeeds. Attempts are idempotent, so all brokers make them without coordination.
 //   - A restarted broker becomes ready even if its attempts keep failing, and continues them in the background. An
@@ -32,6 +33,7 @@ const patience = 10 * time.Second
 type Initializer struct {
 	Apply      func(context.Context) error // makes one attempt; nil if the broker has no file
 	SingleNode bool
+	Standalone bool // the broker is a single node that expects no others
 	Restarted  bool // the broker has been registered in this cluster before
 	Logger     *slog.Logger
 
@@ -48,12 +50,24 @@ func (i *Initializer) Prepare(ctx context.Context) error {
 		return nil
 	}
 
-	err := i.attempt(ctx)
-	if err == nil || reconcile.IsPermanent(err) {
-		return err
+	start := time.Now()
+	for pauses := newBackoff(); ; {
+		err := i.attempt(ctx)
+		if err == nil || reconcile.IsPermanent(err) {
+			return err
+		}
+		if i.Restarted || !i.Standalone {
+			i.pending.Store(&err)
+			return nil
+		}
+		if time.Since(start) >= patience || !pauses.Wait(ctx) {
+			return err
+		}
 	}
-	i.pending.Store(&err)
-	return nil
+}
+
+func newBackoff() *backoff.Backoff {
+	return &backoff.Backoff{Min: 50 * time.Millisecond, Max: time.Second}
 }
 
 // Finish retries until the broker may report that it is ready, or until ctx is canceled. The attempts can outlast the
@@ -80,7 +94,7 @@ func (i *Initializer) Finish(ctx context.Context) (stop func(), err error) {
 // retry makes attempts until one succeeds. It calls release as soon as readiness must no longer wait for them.
 func (i *Initializer) retry(ctx context.Context, release func()) {
 	start := time.Now()
-	pauses := backoff.Backoff{Min: 50 * time.Millisecond, Max: time.Second}
+	pauses := newBackoff()
 	warned := false
 	for {
 		err := i.attempt(ctx)

@@ -18,14 +18,16 @@ func TestReadinessWhileAttemptsFail(t *testing.T) {
 	transient, permanent := kerr.LeaderNotAvailable, kerr.InvalidConfig
 	for name, c := range map[string]struct {
 		singleNode, restarted  bool
+		standalone             bool
 		failure                error
 		fatal                  bool
 		readyAtOnce, readyLate bool
 	}{
 		"single node, rejected":           {singleNode: true, failure: permanent, fatal: true},
 		"restarted single node, rejected": {singleNode: true, restarted: true, failure: permanent, fatal: true},
-		"single node, unavailable":        {singleNode: true, failure: transient},
-		"restarted single node":           {singleNode: true, restarted: true, failure: transient, readyLate: true},
+		"standalone, unavailable":         {singleNode: true, standalone: true, failure: transient, fatal: true},
+		"first node, unavailable":         {singleNode: true, failure: transient},
+		"restarted single node":           {singleNode: true, standalone: true, restarted: true, failure: transient, readyLate: true},
 		"new member, rejected":            {failure: permanent},
 		"new member, unavailable":         {failure: transient},
 		"restarted member, rejected":      {restarted: true, failure: permanent, readyAtOnce: true, readyLate: true},
@@ -35,7 +37,8 @@ func TestReadinessWhileAttemptsFail(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var repaired atomic.Bool
 				var successes atomic.Int32
-				i := &Initializer{SingleNode: c.singleNode, Restarted: c.restarted, Logger: slog.New(slog.DiscardHandler)}
+				i := &Initializer{SingleNode: c.singleNode, Standalone: c.standalone, Restarted: c.restarted}
+				i.Logger = slog.New(slog.DiscardHandler)
 				i.Apply = func(context.Context) error {
 					if !repaired.Load() {
 						return c.failure
@@ -61,7 +64,7 @@ func TestReadinessWhileAttemptsFail(t *testing.T) {
 					wait.Pass(after)
 					err := ready()
 					if (err == nil) != want || (len(finished) == 1) != want || (!want && !errors.Is(err, c.failure)) {
-						t.Errorf("the check returns %v, and Finish has returned: %v; want ready: %v", err, len(finished) == 1, want)
+						t.Errorf("check: %v; finished: %v; want ready: %v", err, len(finished) == 1, want)
 					}
 				}
 				check(patience/2, c.readyAtOnce)
