@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -95,6 +96,9 @@ func Parse(line []byte) (*kgo.Record, error) {
 	}
 	var in jsonRecord
 	if err := unmarshal(line, &in); err != nil {
+		if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && reflect.Zero(e.Type).CanInt() {
+			err = fmt.Errorf("the field %q must be an integer, without quotes or a decimal point", e.Field)
+		}
 		return nil, fmt.Errorf("%w: %w", ErrNoRecord, err)
 	}
 	in.useDecoded(&in.Key, in.DecodedKey, "__key_schema_id")

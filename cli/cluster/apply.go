@@ -79,7 +79,8 @@ func (o *fileApplier) run(ctx context.Context, args []string) error {
 		return nil
 	})
 	if err == nil && len(run.Changes) > 0 {
-		return call.Errorf(call.Unwell, "the cluster differs from the file").Try("Run without --dry-run to apply the plan.")
+		return call.Errorf(call.Unwell, "the cluster differs from the file").
+			Try("Run without --dry-run to apply the plan.")
 	}
 	return err
 }

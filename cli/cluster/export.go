@@ -16,7 +16,7 @@ func exportCommand(c *call.Call) *cobra.Command {
 	var registry string
 	cmd := &cobra.Command{
 		Use: "export", Short: "Print the cluster as a file for cluster apply",
-		Long: "Print the topics, schemas, users, ACLs, quotas and group settings as a file for blumfeld cluster apply.\n" +
+		Long: "Print the topics, schemas, users, ACLs, quotas and group settings as a file for cluster apply.\n" +
 			"The file contains no passwords or records.",
 		Example: "  blumfeld cluster export > cluster.yaml",
 		Args:    cobra.NoArgs, ValidArgsFunction: cobra.NoFileCompletions,

@@ -107,7 +107,8 @@ func (s *site) applyToKafka(ctx context.Context) error {
 		apply(s.kafka.config, application, "", `Applied 8 changes`).with("PASSWORD=app-secret"),
 		apply(s.kafka.config, application, "", noChanges+`\.\n\z`).with("PASSWORD=app-secret"),
 		command{config: asApp, args: "consume payments --exit", want: `\A(first\nsecond|second\nfirst)\n\z`},
-		command{config: s.kafka.config, args: "cluster export", want: `app-share:\s+config:\s+share.auto.offset.reset: earliest`},
+		command{config: s.kafka.config, args: "cluster export",
+			want: `app-share:\s+config:\s+share.auto.offset.reset: earliest`},
 		apply(s.kafka.config, `schemas: {a: {format: avro, schema: '"int"'}}`, "", `no schema registry`).exits(failed))
 	return err
 }
@@ -167,7 +168,8 @@ func (s *site) mirroredTopicIsKept(ctx context.Context) error {
 func (s *site) pruneKafka(ctx context.Context) error {
 	file := strings.ReplaceAll(application, "app-share", "other-share")
 	_, err := s.run(ctx,
-		apply(s.kafka.config, file, "--prune --yes", `(?s)delete group-config app-share.*delete user ci`).with("PASSWORD=new"),
+		apply(s.kafka.config, file, "--prune --yes",
+			`(?s)delete group-config app-share.*delete user ci`).with("PASSWORD=new"),
 		apply(s.kafka.config, file, "--prune", noChanges).with("PASSWORD=new"),
 		command{config: s.kafka.config, args: "topic list", want: `\A.*\npayments .*\n\z`})
 	return err

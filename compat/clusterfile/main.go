@@ -1,5 +1,5 @@
-// Command clusterfile tests `blumfeld cluster export` and `blumfeld cluster apply` between an Apache Kafka with SASL and
-// ACLs and a Blumfeld with --secure:
+// Command clusterfile tests `blumfeld cluster export` and `blumfeld cluster apply` between an Apache Kafka with SASL
+// and ACLs and a Blumfeld with --secure:
 //
 //	go run ./compat/clusterfile
 //

@@ -87,7 +87,8 @@ func (s *site) startKafka(ctx context.Context) error {
 func (s *site) kafkaLogin(mechanism, module, user string) (string, error) {
 	path := filepath.Join(s.dir, user+".properties")
 	text := fmt.Sprintf("bootstrap.servers=%s\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=%s\n"+
-		"sasl.jaas.config=%s required username=%q password=%q;\n", s.kafka.addr, mechanism, module, user, user+"-secret")
+		"sasl.jaas.config=%s required username=%q password=%q;\n",
+		s.kafka.addr, mechanism, module, user, user+"-secret")
 	return path, os.WriteFile(path, []byte(text), 0o600)
 }
 
@@ -96,7 +97,8 @@ func (s *site) startBlumfeld(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	options := process.Options{Binary: s.binary, Dir: filepath.Join(s.dir, "data"), Port: port, Args: []string{"--secure"}}
+	options := process.Options{Binary: s.binary, Dir: filepath.Join(s.dir, "data"), Port: port,
+		Args: []string{"--secure"}}
 	nodes := process.NewNodes(options)
 	if nodes.Processes[0], err = process.Launch(options); err != nil {
 		return err

@@ -28,11 +28,12 @@ func fill(ctx context.Context, cl *kgo.Client) error {
 
 func fillTopics(ctx context.Context, c *kadm.Client) error {
 	for name, config := range map[string]map[string]*string{
-		"orders": {"retention.ms": new("604800000"), "cleanup.policy": new("delete, compact"), "preallocate": new("TRUE")},
-		"no":     {"min.cleanable.dirty.ratio": new("0.00001"), "max.compaction.lag.ms": new("9223372036854775807")},
-		"2024":   {"compression.type": new("zstd"), "message.timestamp.type": new("LogAppendTime")},
-		"1e3":    {"cleanup.policy": new("")},
-		"null":   nil,
+		"orders": {"retention.ms": new("604800000"), "cleanup.policy": new("delete, compact"),
+			"preallocate": new("TRUE")},
+		"no":   {"min.cleanable.dirty.ratio": new("0.00001"), "max.compaction.lag.ms": new("9223372036854775807")},
+		"2024": {"compression.type": new("zstd"), "message.timestamp.type": new("LogAppendTime")},
+		"1e3":  {"cleanup.policy": new("")},
+		"null": nil,
 	} {
 		if _, err := c.CreateTopic(ctx, int32(len(name)), 1, config, name); err != nil {
 			return fmt.Errorf("topic %s: %w", name, err)
@@ -52,7 +53,8 @@ func fillACLs(ctx context.Context, c *kadm.Client) error {
 		allow("User:*", literal, kadm.OpWrite).TransactionalIDs("tx: #1").AllowHosts("10.0.0.7"),
 		allow("role:ops", literal, kadm.OpRead, kadm.OpClusterAction).Groups("odd*"),
 		allow("User:ci", literal, kadm.OpDescribe).DelegationTokens("token"),
-		kadm.NewACLs().Deny("User:bob").DenyHosts("example").ResourcePatternType(literal).Operations(kadm.OpAll).Topics("no"),
+		kadm.NewACLs().Deny("User:bob").DenyHosts("example").
+			ResourcePatternType(literal).Operations(kadm.OpAll).Topics("no"),
 	} {
 		results, err := c.CreateACLs(ctx, b)
 		if err != nil {
@@ -127,7 +129,8 @@ func describe(ctx context.Context, cl *kgo.Client) ([]string, error) {
 		return nil, err
 	}
 	for _, q := range quotas {
-		slices.SortFunc(q.Entity, func(a, b kadm.ClientQuotaEntityComponent) int { return strings.Compare(a.Type, b.Type) })
+		slices.SortFunc(q.Entity,
+			func(a, b kadm.ClientQuotaEntityComponent) int { return strings.Compare(a.Type, b.Type) })
 		for _, value := range q.Values {
 			lines = append(lines, fmt.Sprint("quota ", q.Entity, " ", value))
 		}

@@ -55,12 +55,16 @@ func TestApplyPasswords(t *testing.T) {
 func TestApplyDoesNotLockOutTheCaller(t *testing.T) {
 	eachGuarded(t, func(t *testing.T, c guarded) {
 		asCI := c.deployer("all cluster topic:*")
-		const file = "topics: {orders: }\nacls:\n- {principal: app, allow: consumer, resources: ['topic:orders', 'group:app-*']}\n"
-		c.applyFile(file+"- {principal: '*', deny: all, resources: cluster}", asCI).want(call.Failed, `:4: this ACL could lock out User:ci`)
-		c.applyFile(file+"quotas: [{user: <default>, request_percentage: 0.0001}]", asCI).want(call.Failed, `:4: .*lock out`)
+		const file = "topics: {orders: }\nacls:\n" +
+			"- {principal: app, allow: consumer, resources: ['topic:orders', 'group:app-*']}\n"
+		c.applyFile(file+"- {principal: '*', deny: all, resources: cluster}", asCI).want(call.Failed,
+			`:4: this ACL could lock out User:ci`)
+		c.applyFile(file+"quotas: [{user: <default>, request_percentage: 0.0001}]", asCI).want(call.Failed,
+			`:4: .*lock out`)
 		c.do("topic describe orders").want(call.NotFound)
 
-		c.applyFile(file, asCI, "--prune", "--yes").want(0, `delete acl allow User:nobody`, `User:ci all cluster .* is kept`)
+		c.applyFile(file, asCI, "--prune", "--yes").want(0, `delete acl allow User:nobody`,
+			`User:ci all cluster .* is kept`)
 		c.applyFile(file, asCI, "--prune").want(0, noChanges)
 		c.applyFile(file, "--prune", "--yes").want(0, `delete acl allow User:ci all cluster`) // as the super user
 	})
@@ -82,7 +86,8 @@ func TestApplyWithAPartialView(t *testing.T) {
 		checkPartial()
 		c.do("acl add ci describe,describe-configs cluster").want(0)
 		checkPartial()
-		c.applyFile("topics: {team-c: }\nacls: [{principal: a, allow: read, resources: 'topic:a'}]", asCI).want(call.Denied, `Alter permission`)
+		c.applyFile("topics: {team-c: }\nacls: [{principal: a, allow: read, resources: 'topic:a'}]",
+			asCI).want(call.Denied, `Alter permission`)
 		c.do("acl add ci all topic:*").want(0)
 		c.applyFile(file, asCI, "--prune", "--dry-run").want(call.Unwell, `2 to delete`)
 		c.do("acl add ci describe topic:secret-* --deny").want(0)

@@ -178,6 +178,28 @@ func TestSeedRace(t *testing.T) {
 	})
 }
 
+func TestSeedRestartsInARecreatedTopic(t *testing.T) {
+	each(t, func(t *testing.T, c *target) {
+		slow, resume := c.pauseSeeding(seedFile(t, 3), 5)
+		c.run("topic", "delete", c.name("orders"), "--yes").want(0)
+		c.recordsTopic("orders", 3)
+		resume()
+		slow.wait().want(0)
+		c.wantSeededOnce()
+	})
+}
+
+func TestSeedSurvivesALeaderFailure(t *testing.T) {
+	own(t, false, func(t *testing.T, c *target) {
+		file := strings.Replace(seedFile(t, 3), "partitions:", "replicas: 3, partitions:", 1)
+		run, resume := c.pauseSeeding(file, 5)
+		c.nodes.Kill(c.nodes.Leader("orders"))
+		resume()
+		run.wait().want(0)
+		c.wantSeededOnce()
+	})
+}
+
 func TestSeedLeavesApplicationDataAlone(t *testing.T) {
 	each(t, func(t *testing.T, c *target) {
 		used := c.recordsTopic("used", 2)

@@ -35,13 +35,15 @@ func TestApplyTopics(t *testing.T) {
 		apply := func(partitions int, retention string, flags ...string) result {
 			return c.applyFile(fmt.Sprintf(file, partitions, retention), flags...)
 		}
-		apply(2, "7d", "--dry-run").want(call.Unwell, `^\+ create topic orders.*: partitions=2, replicas=[13], retention.ms=604800000$`)
+		apply(2, "7d", "--dry-run").want(call.Unwell,
+			`^\+ create topic orders.*: partitions=2, replicas=[13], retention.ms=604800000$`)
 		c.run("topic", "describe", c.name("orders")).want(call.NotFound)
 		apply(2, "7d").want(0, `^Plan: 1 to create\.\nApplied 1 change\.$`)
 		apply(2, "604800000", "--dry-run").want(0, noChanges)
 		apply(2, "7d", "--json").prints(`{"changes":[],"warnings":[],"applied":true}` + "\n")
 
-		apply(3, "8d", "--json").want(0, `"action":"update","kind":"topic".*\{"key":"partitions","old":"2","new":"3"\}.*"applied":true`)
+		apply(3, "8d", "--json").want(0,
+			`"action":"update","kind":"topic".*\{"key":"partitions","old":"2","new":"3"\}.*"applied":true`)
 		apply(2, "9d").want(call.Failed, `cluster.yaml:2: .*partitions cannot be removed`, `nothing was changed`)
 		apply(4, "1d").want(call.Usage, `\(deletes records\)`, `--yes`)
 		c.runAs(types("n\n"), c.applyArgs(fmt.Sprintf(file, 4, "1d"))...).want(call.Failed, `canceled`)
@@ -56,11 +58,16 @@ func TestApplyValidatesBeforeTheFirstChange(t *testing.T) {
 	each(t, func(t *testing.T, c *target) {
 		const valid = "topics:\n  TOPIC: {}\n"
 		c.applyFile(valid+"  TOPIC-2: {partitons: 1}").want(call.Failed, `cluster.yaml:3: .*did you mean partitions\?$`)
-		c.applyFile(valid+"  TOPIC-2: {config: {vendor.setting: 1}}").want(call.Failed, `cluster.yaml:3: cannot create topic`)
-		c.applyFile(valid+"  TOPIC-2: {config: {cleanup.policy: compact}, records: [value: v]}").want(call.Failed, `:3: .*requires a key`)
-		c.applyFile(valid+"  TOPIC-2: {records: [{value: v, partition: 99}]}").want(call.Failed, `:3: .*has no partition 99`)
-		c.applyFile(valid+"  TOPIC-2: {config: {max.message.bytes: 64}, records: [value: large]}").want(call.Failed, `:3: .*max.message.bytes`)
-		c.applyFile(valid+"groups: {TOPIC: {config: {consumer.session.timeout.ms: 1}}}").want(call.Failed, `:3: cannot configure group`)
+		c.applyFile(valid+"  TOPIC-2: {config: {vendor.setting: 1}}").want(call.Failed,
+			`cluster.yaml:3: cannot create topic`)
+		c.applyFile(valid+"  TOPIC-2: {config: {cleanup.policy: compact}, records: [value: v]}").want(call.Failed,
+			`:3: .*requires a key`)
+		c.applyFile(valid+"  TOPIC-2: {records: [{value: v, partition: 99}]}").want(call.Failed,
+			`:3: .*has no partition 99`)
+		c.applyFile(valid+"  TOPIC-2: {config: {max.message.bytes: 64}, records: [value: large]}").want(call.Failed,
+			`:3: .*max.message.bytes`)
+		c.applyFile(valid+"groups: {TOPIC: {config: {consumer.session.timeout.ms: 1}}}").want(call.Failed,
+			`:3: cannot configure group`)
 		c.run("topic", "describe", c.name("orders")).want(call.NotFound)
 	})
 }
@@ -86,7 +93,7 @@ func TestApplyPrune(t *testing.T) {
 	eachOwn(t, func(t *testing.T, c *target) {
 		c.applyFile(`topics: {a: {config: {retention.ms: -1}}, b: , app-store-changelog: }
 schemas: {b-value: {format: avro, schema: '"string"'}}
-groups: {g: {config: {share.auto.offset.reset: earliest}}, h: {config: {share.auto.offset.reset: earliest}}}
+groups: {g: &earliest {config: {share.auto.offset.reset: earliest}}, h: *earliest}
 quotas: [{user: ann, producer_byte_rate: 1MB, consumer_byte_rate: 1MB}, {ip: "::1", connection_creation_rate: 100}]`).want(0)
 		c.commitOffsets("readers", "a", 0)
 		before := c.do("cluster export").want(0).out
@@ -100,7 +107,8 @@ quotas: [{user: ann, producer_byte_rate: 1MB, consumer_byte_rate: 1MB}, {ip: "::
 		c.applyFile(smaller, "--prune", "--yes").want(0, `Applied 6 changes`, `app-store-changelog .* is kept`)
 		c.applyFile(smaller, "--prune").want(0, noChanges)
 		c.do("cluster export --json").want(0,
-			`^\{"topics":\{"a":\{"partitions":1(,"replicas":\d)?\},"app-store-changelog":\{[^{}]*\}\},"schemas":\{"b-value":.*\},`+
+			`^\{"topics":\{"a":\{"partitions":1(,"replicas":\d)?\},"app-store-changelog":\{[^{}]*\}\},`+
+				`"schemas":\{"b-value":.*\},`+
 				`"quotas":\[\{"user":"ann","producer_byte_rate":1000000\}\]\}$`)
 		c.wantOffsets("readers", "[0]")
 	})
@@ -124,7 +132,8 @@ schemas:
 		c.applyFile(fmt.Sprintf(file, "long")).want(0, `create subject shop/money.*\n.*create subject orders-value`)
 		c.applyFile(fmt.Sprintf(file, "long")).want(0, noChanges)
 		c.do("consume orders -e").prints(`{"total":{"cents":5}}` + "\n")
-		c.applyFile(fmt.Sprintf(file, "double")).want(call.Failed, `:8: the schema is not compatible`, `nothing was changed`)
+		c.applyFile(fmt.Sprintf(file, "double")).want(call.Failed, `:8: the schema is not compatible`,
+			`nothing was changed`)
 
 		exported := c.do("cluster export").want(0, `Money: shop/money@1`).out
 		c.runAs(pipes(exported), "cluster", "apply", "-", "--prune").want(0, noChanges)
@@ -163,7 +172,8 @@ func TestApplyBatchesAThousandTopics(t *testing.T) {
 				t.Errorf("%d requests, %d of them %s", total, changes, change.Name())
 			}
 		}
-		apply(1000, "partitions: 1, config: {retention.ms: 1d}, records: [value: v]", kmsg.CreateTopics, `Applied 2000 changes`)
+		apply(1000, "partitions: 1, config: {retention.ms: 1d}, records: [value: v]", kmsg.CreateTopics,
+			`Applied 2000 changes`)
 		apply(1000, "partitions: 1, config: {retention.ms: 1d}, records: [value: v]", kmsg.DescribeConfigs, noChanges)
 		apply(1000, "partitions: 2, config: {retention.ms: 2d}", kmsg.IncrementalAlterConfigs, `Applied 1000 changes`)
 		apply(1, "config: {retention.ms: 2d}", kmsg.DeleteTopics, `Applied 999 changes`)

@@ -126,7 +126,8 @@ func (r rule) abbreviatedBindings() ([]acl.Binding, error) {
 		return nil, fmt.Errorf("host %q would match no client: it must be an IP address or a CIDR block", r.host)
 	}
 	grant := admin.Grant{
-		User: r.principal, Operations: strings.Join(r.operations, ","), Resources: r.resources, Host: r.host, Deny: r.deny,
+		User: r.principal, Operations: strings.Join(r.operations, ","), Resources: r.resources,
+		Host: r.host, Deny: r.deny,
 	}
 	return grant.ACLs()
 }

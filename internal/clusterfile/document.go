@@ -9,6 +9,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 	"go.yaml.in/yaml/v4/plugin/loaderlimits"
+
+	"blumfeld/internal/lib/textfile"
 )
 
 // Limits of a document after alias expansion.
@@ -42,7 +44,8 @@ func parseDocument(path, text string) (*yaml.Node, *Problem) {
 			continue
 		}
 		if !isNull(root) {
-			return nil, Position{path, document.Line}.Errorf("a second YAML document begins here; merge it into the first")
+			at := Position{path, document.Line}
+			return nil, at.Errorf("a second YAML document begins here; merge it into the first")
 		}
 		root = document.Content[0]
 	}
@@ -76,16 +79,35 @@ func syntaxProblem(path, text string, err error) *Problem {
 	if e.Stage == yaml.ReaderStage {
 		at.Line = 1 + strings.Count(text[:min(e.Mark.Index, len(text))], "\n")
 	}
+
+	// The parser may notice a mistake only on the next line.
 	lines := strings.Split(text, "\n")
+	for number := min(at.Line, len(lines)); number >= max(at.Line-1, 1); number-- {
+		if hint := syntaxHint(lines[number-1]); hint != "" {
+			return Position{path, number}.Errorf("invalid YAML: %s; %s", e.Message, hint)
+		}
+	}
+
 	switch {
-	case at.Line >= 1 && at.Line <= len(lines) && strings.HasPrefix(strings.TrimLeft(lines[at.Line-1], " "), "\t"):
-		return at.Errorf("invalid YAML: %s; indent with spaces, not tabs", e.Message)
 	case e.Stage == yaml.ComposerStage && strings.Contains(e.Message, "anchor"): // the message would quote the name
 		return at.Errorf("invalid YAML: an alias has no anchor; quote a value that begins with *")
 	case e.ContextMsg != "" && e.ContextMark.Line != at.Line:
 		return at.Errorf("invalid YAML: %s, %s that begins on line %d", e.Message, e.ContextMsg, e.ContextMark.Line)
 	}
 	return at.Errorf("invalid YAML: %s", e.Message)
+}
+
+func syntaxHint(line string) string {
+	content := strings.TrimLeft(line, " ")
+	switch {
+	case strings.HasPrefix(content, "\t"):
+		return "indent with spaces, not tabs"
+	case strings.HasPrefix(content, "```"):
+		return "remove the Markdown fence"
+	case strings.ContainsFunc(content, textfile.Invisible):
+		return "the line contains a no-break space or another invisible character"
+	}
+	return ""
 }
 
 // expansion resolves aliases in place. It visits a shared node once for each use, so its limits also bound the work
@@ -103,7 +125,8 @@ func (e *expansion) expand(n *yaml.Node, depth int) *Problem {
 	case depth > maxDepth:
 		return at.Errorf("the document is nested more than %d levels deep, or an alias refers to itself", maxDepth)
 	case e.nodes > maxNodes || e.bytes > maxExpanded:
-		return at.Errorf("the document exceeds %d values or %d MiB with its aliases expanded", maxNodes, maxExpanded>>20)
+		return at.Errorf("the document exceeds %d values or %d MiB with its aliases expanded",
+			maxNodes, maxExpanded>>20)
 	case n.Style&yaml.TaggedStyle != 0 && !isPlainTag(n.ShortTag()):
 		return at.Errorf("YAML tags are not supported; quote a value that begins with !")
 	}

@@ -82,8 +82,9 @@ func TestSpellings(t *testing.T) {
 		"units":            `topics: {orders: {partitions: 6, config: {retention.ms: 7d}}}`,
 		"underscores":      `topics: {orders: {partitions: 6, config: {retention.ms: 604_800_000}}}`,
 		"Helm":             `{"topics":{"orders":{"partitions":6.0,"config":{"retention.ms":6.048e+08}}},"acls":null}`,
-		"JSON with tabs":   "{\n\t\"topics\": {\n\t\t\"orders\": {\"partitions\": 6, \"config\": {\"retention.ms\": 604800000}}\n\t}\n}",
-		"empty sections":   plain + "users:\nacls: []\nquotas: {}\ngroups: {}\nschemas: ~\n",
+		"JSON with tabs": "{\n\t\"topics\": {\n\t\t\"orders\": {\"partitions\": 6," +
+			" \"config\": {\"retention.ms\": 604800000}}\n\t}\n}",
+		"empty sections": plain + "users:\nacls: []\nquotas: {}\ngroups: {}\nschemas: ~\n",
 		"merge": "x-base: &base {partitions: 1, config: {retention.ms: 1w}}\n" +
 			"topics:\n  orders:\n    <<: *base\n    partitions: 6\n",
 	} {
@@ -129,6 +130,7 @@ func TestProblems(t *testing.T) {
 	}
 	files := []string{
 		"bad.jsonl", "{\"value\":\"a\"}\n\n{\"vaule\":\"b\"}\n", "latin1.jsonl", "{\"value\":\"caf\xe9\"}",
+		"typed.jsonl", `{"value":"v","partition":"0"}`,
 		"order.avsc", orderSchema, "empty", "\n", "two", password + "\nmore\n",
 	}
 	for _, c := range []struct{ text, want string }{
@@ -138,6 +140,12 @@ func TestProblems(t *testing.T) {
 		{"topics: {}\n---\nusers: {}\n", "f.yaml:2: a second YAML document"},
 		{"topics:\n\ta: {}\n", "f.yaml:2: invalid YAML"},
 		{"topics:\n  a: {}\n  \x01\n", "f.yaml:3: invalid YAML"},
+		{"topics:\n  a:\u00a0\n    partitions: 1\n",
+			"f.yaml:2: invalid YAML: mapping values are not allowed in this context; the line contains a no-break"},
+		{"```yaml\ntopics: {}\n```\n", "remove the Markdown fence"},
+		{"schemas: {s: {schema: x, format: avro.}}", `unknown schema format "avro."`},
+		{topic + "records: typed.jsonl",
+			`typed.jsonl:1: invalid JSON record: the field "partition" must be an integer`},
 		{"topics: !include other.yaml", "f.yaml:1: YAML tags are not supported"},
 		{"x-a: " + strings.Repeat("[", 100_000), "depth"},
 		{"x-a: &a [*a]", "an alias refers to itself"},
@@ -164,7 +172,8 @@ func TestProblems(t *testing.T) {
 		{topic + "records: latin1.jsonl", "latin1.jsonl:1: the line is not UTF-8"},
 		{topic + "records: [{key: k}]", `"value" is missing`},
 		{topic + "records: [{vaule: k}]", "did you mean value?"},
-		{topic + "records: [{value: {id: x}}]\nschemas: {a-value: order.avsc}", "f.yaml:3: the record does not match subject a-value"},
+		{topic + "records: [{value: {id: x}}]\nschemas: {a-value: order.avsc}",
+			"f.yaml:3: the record does not match subject a-value"},
 		{"schemas: {s: {schema: x}}", "requires format"},
 		{"schemas: {s: }", "requires either file"},
 		{"schemas: {s: {format: avro, schema: '{'}}", "invalid avro schema for subject s"},
@@ -194,7 +203,8 @@ func TestProblems(t *testing.T) {
 		{"quotas: [{user: a}]", "a quota requires"},
 		{"quotas: [{user: a, producer_byte_rate: 0}]", "must be greater than 0"},
 		{"quotas: [{user: a, connection_creation_rate: 1}]", "Invalid configuration key"},
-		{"quotas:\n- {user: a, producer_byte_rate: 1}\n- {user: a, consumer_byte_rate: 1}", "f.yaml:3: duplicate quota"},
+		{"quotas:\n- {user: a, producer_byte_rate: 1}\n- {user: a, consumer_byte_rate: 1}",
+			"f.yaml:3: duplicate quota"},
 		{"groups: {g: {config: {share.auto.ofset.reset: earliest}}}", "did you mean share.auto.offset.reset?"},
 	} {
 		_, err := parse(c.text, files...)
@@ -202,6 +212,20 @@ func TestProblems(t *testing.T) {
 			t.Errorf("%.100q: got %.300v, want %s", c.text, err, c.want)
 		} else if strings.Contains(err.Error(), password) {
 			t.Errorf("the error contains the password: %v", err)
+		}
+	}
+}
+
+func TestWarnings(t *testing.T) {
+	for text, want := range map[string]string{
+		"acls: [{principal: \"bob\u200b\", deny: all, resources: cluster}]": `"bob\u200b" contains an invisible`,
+		"users: {a: {password: {file: spaced}}}":                            "begins or ends with a space",
+		"users: {'User:a': }":                                               "not a principal",
+		"schemas: {s: order.json}":                                          "if it is Avro",
+	} {
+		file, err := parse(text, "spaced", "secret \n", "order.json", `{"fields":[]}`)
+		if err != nil || len(file.Warnings) != 1 || !strings.Contains(file.Warnings[0], want) {
+			t.Errorf("%s: got %+v, %v", text, file, err)
 		}
 	}
 }
@@ -219,7 +243,7 @@ func TestAllProblemsAreReported(t *testing.T) {
 
 func TestPasswords(t *testing.T) {
 	for content, want := range map[string]string{
-		"pässword": "pässword", "secret\n": "secret", "secret\r\n": "secret", "\ufeffsecret\r\n": "secret",
+		"pässword": "pässword", "secret\n \n": "secret", "secret\r\n": "secret", "\ufeffsecret\r\n": "secret",
 		" two words \n": " two words ", toUTF16("pässword\r\n", binary.LittleEndian): "pässword",
 	} {
 		file := mustParse(t, "users: {a: {password: {file: p}}}", "p", content)
@@ -238,7 +262,8 @@ func TestPasswords(t *testing.T) {
 
 func TestPathsAreRelativeToTheFile(t *testing.T) {
 	dir := t.TempDir()
-	for name, content := range map[string]string{"f.yaml": "topics: {a: {records: r.jsonl}}", "r.jsonl": `{"value":"v"}`} {
+	files := map[string]string{"f.yaml": "topics: {a: {records: r.jsonl}}", "r.jsonl": `{"value":"v"}`}
+	for name, content := range files {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"blumfeld/internal/lib/spelling"
+	"blumfeld/internal/lib/textfile"
 )
 
 // entry is a key of a mapping with its value.
@@ -154,6 +155,9 @@ func (p *parser) name(n *yaml.Node, what string) (string, bool) {
 	if ok && text == "" {
 		p.failf(n, "%s is empty", what)
 		return "", false
+	}
+	if strings.ContainsFunc(text, textfile.Invisible) || text != strings.TrimSpace(text) {
+		p.warnf(p.at(n), "%+.200q contains an invisible character or a surrounding space", text)
 	}
 	return text, ok
 }

@@ -62,8 +62,8 @@ type recordPart struct {
 	header  string // where its schema ID can be instead of in a prefix
 }
 
-// encodePart uses the newest version that fits. It prefers the decoded JSON to the stored bytes, whose schema ID belongs
-// to the registry of the cluster that they were consumed from.
+// encodePart uses the newest version that fits. It prefers the decoded JSON to the stored bytes, whose schema ID
+// belongs to the registry of the cluster that they were consumed from.
 func (p *parser) encodePart(r *Record, subject Subject, part recordPart) error {
 	if len(subject.Versions) == 0 || *part.data == nil {
 		return nil
@@ -80,7 +80,8 @@ func (p *parser) encodePart(r *Record, subject Subject, part recordPart) error {
 		version := SchemaVersion{subject.Name, i}
 		compiled := p.schemas[version]
 		if compiled == nil {
-			return fmt.Errorf("to encode this record, the file must declare every subject that %s references", subject.Name)
+			return fmt.Errorf("to encode this record, the file must declare every subject that %s references",
+				subject.Name)
 		}
 		indexes, data, err := compiled.Encode(text, "")
 		if err == nil {

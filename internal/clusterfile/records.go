@@ -71,11 +71,12 @@ func (p *parser) readRecords(n *yaml.Node) []Record {
 
 // appendRecord converts an inline record to a line of JSON.
 func (p *parser) appendRecord(out []byte, n *yaml.Node) []byte {
-	keys := []string{"key", "value", "headers", "partition", "timestamp", "decoded_key", "decoded_value", "topic", "offset"}
+	keys := []string{"key", "value", "headers", "partition", "timestamp"}
+	fromConsume := []string{"decoded_key", "decoded_value", "topic", "offset"}
 	return appendObject(out, p.entries(n, "a record"), func(out []byte, e entry) []byte {
 		switch {
-		case !slices.Contains(keys, e.name):
-			p.unknownKey(e, "a record", keys[:5])
+		case !slices.Contains(keys, e.name) && !slices.Contains(fromConsume, e.name):
+			p.unknownKey(e, "a record", keys)
 			return out
 		case e.name == "key" || e.name == "value" || e.name == "topic":
 			return p.appendBytes(out, e)

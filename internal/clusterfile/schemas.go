@@ -52,7 +52,8 @@ func (p *parser) parseSubject(e entry) Subject {
 	}
 
 	known := len(p.problems)
-	fields := p.fields(e.value, "subject "+e.name, "file", "schema", "format", "references", "compatibility", "versions")
+	fields := p.fields(e.value, "subject "+e.name, "file", "schema", "format", "references", "compatibility",
+		"versions")
 	if len(p.problems) > known {
 		return s
 	}
@@ -104,7 +105,7 @@ func (p *parser) parseSchema(at *yaml.Node, fields map[string]*yaml.Node) Schema
 	}
 
 	if n := fields["format"]; n != nil {
-		format = n.Value
+		format, at = n.Value, n
 	}
 	switch strings.ToLower(format) {
 	case "avro", "avsc":
@@ -113,8 +114,10 @@ func (p *parser) parseSchema(at *yaml.Node, fields map[string]*yaml.Node) Schema
 		s.Type = sr.TypeProtobuf
 	case "json":
 		s.Type = sr.TypeJSON
-	default:
+	case "":
 		p.failf(at, "the schema requires format: avro, protobuf or json")
+	default:
+		p.failf(at, "unknown schema format %+.100q; set format to avro, protobuf or json", format)
 	}
 
 	for _, e := range p.entries(fields["references"], "references") {
@@ -194,7 +197,8 @@ func (p *parser) compileSchema(id SchemaVersion, s Schema, declared map[string]*
 	}
 	compiled, err := schema.Parse(s.Type.String(), s.Text, dependencies)
 	if err != nil {
-		p.problems = append(p.problems, s.Errorf("invalid %s schema for subject %s: %w", FormatName(s.Type), id.Subject, err))
+		p.problems = append(p.problems,
+			s.Errorf("invalid %s schema for subject %s: %w", FormatName(s.Type), id.Subject, err))
 		return
 	}
 	p.schemas[id] = compiled

@@ -109,16 +109,21 @@ func (p *parser) readPassword(source *yaml.Node) Secret {
 	return p.passwordLine(source, value)
 }
 
-// passwordLine removes the line endings that editors and echo append.
+// passwordLine removes the line ending and the blank lines that editors and echo append.
 func (p *parser) passwordLine(source *yaml.Node, value string) Secret {
-	value = strings.TrimRight(value, "\r\n")
+	var rest string
+	if end := strings.IndexAny(value, "\r\n"); end >= 0 {
+		value, rest = value[:end], value[end:]
+	}
 	switch {
+	case strings.TrimSpace(rest) != "":
+		p.failf(source, "the password in %.200s has more than one line", source.Value)
 	case value == "":
 		p.failf(source, "the password in %.200s is empty", source.Value)
-	case strings.ContainsAny(value, "\r\n"):
-		p.failf(source, "the password in %.200s has more than one line", source.Value)
 	case strings.Contains(value, "\x00"):
 		p.failf(source, "the password in %.200s contains a NUL byte; save it as UTF-8", source.Value)
+	case value != strings.TrimSpace(value):
+		p.warnf(p.at(source), "the password in %.200s begins or ends with a space, which is part of it", source.Value)
 	}
 	return Secret(value)
 }

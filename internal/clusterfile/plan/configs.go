@@ -45,7 +45,9 @@ func diffConfig(defs *config.Defs, want clusterfile.Config, have admin.Settings,
 		return changes
 	}
 	for _, key := range slices.Sorted(maps.Keys(Overrides(have))) {
-		if _, declared := want[key]; !declared {
+		// A joined cluster sets this override itself when it grows, and removing it would reduce durability.
+		isSafeguard := key == config.TopicMinInSyncReplicas.Name()
+		if _, declared := want[key]; !declared && !isSafeguard {
 			old, _ := have.Find(key)
 			changes = append(changes, admin.Change{Old: old})
 		}

@@ -189,8 +189,9 @@ func (p *planner) rejectLoss(l loss, added []clusterfile.ACL) {
 			return
 		}
 		if l.after.ACL == nil && matchesResource.Matches(a.Binding) {
-			p.rejectf(a.Position, "this ACL could lock out %s: allow.everyone.if.no.acl.found stops granting %s once the "+
-				"resource has an ACL; add one that allows it", caller, permission)
+			p.rejectf(a.Position,
+				"this ACL could lock out %s: allow.everyone.if.no.acl.found stops granting %s once the "+
+					"resource has an ACL; add one that allows it", caller, permission)
 			return
 		}
 	}

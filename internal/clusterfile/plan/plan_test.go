@@ -128,7 +128,8 @@ groups: {g: {config: {share.auto.offset.reset: latest}}}
 	runCases(t, []planCase{
 		{name: "second run", have: everything, file: everything, options: prune},
 		{name: "empty file", have: everything, options: prune},
-		{name: "empty sections", have: everything, file: "{topics: {}, users: , acls: [], quotas: [], groups: {}}", options: prune},
+		{name: "empty sections", have: everything, file: "{topics: {}, users: , acls: [], quotas: [], groups: {}}",
+			options: prune},
 		{name: "create only", have: everything, file: changed, options: Options{CreateOnly: true}},
 		{name: "no pruning", have: everything, file: other, want: []string{
 			"create topic b",
@@ -171,9 +172,11 @@ func TestTopics(t *testing.T) {
 			options: Options{StrictReplicas: true}, want: []string{"create topic a: replicas=3"}},
 		{name: "two brokers", file: "topics: {a: {replicas: 3}}", adjust: func(s *State) { s.Brokers = 2 },
 			want: []string{"create topic a: replicas=3"}},
-		{name: "other spelling", have: "topics: {a: }", file: config("min.cleanable.dirty.ratio: .00001, preallocate: TRUE"),
+		{name: "other spelling", have: "topics: {a: }",
+			file: config("min.cleanable.dirty.ratio: .00001, preallocate: TRUE"),
 			adjust: func(s *State) {
-				s.Topics["a"].Settings = settingsOf(clusterfile.Config{"min.cleanable.dirty.ratio": "1.0E-5", "preallocate": "true"}, nil)
+				s.Topics["a"].Settings = settingsOf(clusterfile.Config{"min.cleanable.dirty.ratio": "1.0E-5",
+					"preallocate": "true"}, nil)
 			}},
 		{name: "pinned default", have: "topics: {a: }", file: config("retention.ms: 1000"),
 			want: []string{"update topic a: retention.ms=1000"}},
@@ -185,12 +188,16 @@ func TestTopics(t *testing.T) {
 			want: []string{"update topic a: retention.bytes=-1 -> 1000 (deletes records)"}},
 		{name: "compaction", have: "topics: {a: }", file: config("cleanup.policy: compact"),
 			want: []string{"update topic a: cleanup.policy=delete -> compact (deletes records)"}},
-		{name: "tiering disabled", have: config("remote.storage.enable: true"), file: config("remote.storage.enable: false"),
+		{name: "tiering disabled", have: config("remote.storage.enable: true"),
+			file: config("remote.storage.enable: false"),
 			want: []string{"update topic a: remote.storage.enable=true -> false (deletes records)"}},
 		{name: "override stays", have: config("retention.ms: -1"), file: "topics: {a: }"},
 		{name: "override pruned", have: config("retention.ms: -1"), file: "topics: {a: }", options: prune,
 			want: []string{"update topic a: retention.ms=-1 -> (removed) (deletes records)"}},
-		{name: "throttle stays", have: config("leader.replication.throttled.replicas: '0:1'"), file: "topics: {a: }", options: prune},
+		{name: "min.insync.replicas stays", have: config("min.insync.replicas: 2"), file: "topics: {a: }",
+			options: prune},
+		{name: "throttle stays", have: config("leader.replication.throttled.replicas: '0:1'"), file: "topics: {a: }",
+			options: prune},
 		{name: "topics of other software", file: "topics: {a: }", options: prune,
 			have: `topics: {a: , _confluent: , app-store-changelog: , connect-offsets: {config: {cleanup.policy: compact}},
 				copy: , mm2-offsets.b.internal: , order-status: }`,
@@ -199,7 +206,8 @@ func TestTopics(t *testing.T) {
 				s.Topics["_schemas"] = &Topic{Topic: &admin.Topic{Name: "_schemas"}}
 			},
 			want: []string{
-				"delete topic order-status (deletes records)", "? underscore", "? Streams", "? Connect", "? mirrored", "? MirrorMaker",
+				"delete topic order-status (deletes records)", "? underscore", "? Streams", "? Connect", "? mirrored",
+				"? MirrorMaker",
 			}},
 		{name: "interrupted seeding", have: "topics: {a: }", file: "topics: {a: {records: [value: 1, value: 2]}}",
 			adjust: func(s *State) { s.Topics["a"].MissingRecords = 1 }, want: []string{"seed topic a: records=1"}},
@@ -223,23 +231,31 @@ func TestUsers(t *testing.T) {
 	runCases(t, []planCase{
 		{name: "changed password", have: ann, file: ann, adjust: password(Differs),
 			want: []string{"update user ann: password=[hidden]"}},
-		{name: "unverified password", have: ann, file: ann, adjust: password(Unverified), want: []string{"? not compared"}},
-		{name: "reset password", have: ann, file: ann, adjust: password(Unverified), options: Options{ResetPasswords: true},
-			want: []string{"update user ann: password=[hidden]"}},
+		{name: "unverified password", have: ann, file: ann, adjust: password(Unverified),
+			want: []string{"? not compared"}},
+		{name: "reset password", have: ann, file: ann, adjust: password(Unverified),
+			options: Options{ResetPasswords: true},
+			want:    []string{"update user ann: password=[hidden]"}},
 		{name: "exported user", file: "users: {ann: }", want: []string{"? not created: ann"}},
 		{name: "exported user exists", have: ann, file: "users: {ann: }", options: Options{Prune: true}},
 		{name: "mechanism stays", have: ann, file: only256},
 		{name: "mechanism pruned", have: ann, file: only256, options: Options{Prune: true},
-			want: []string{"update user ann: mechanisms=SCRAM-SHA-256(4096),SCRAM-SHA-512(4096) -> SCRAM-SHA-256(4096)"}},
+			want: []string{
+				"update user ann: mechanisms=SCRAM-SHA-256(4096),SCRAM-SHA-512(4096) -> SCRAM-SHA-256(4096)",
+			}},
 		{name: "own mechanism", have: ann, file: only256, options: Options{Prune: true, Caller: asAnn},
 			want: []string{"! which this client uses"}},
 		{name: "own password", have: ann, file: ann, adjust: password(Differs), options: Options{Caller: asAnn},
 			want: []string{"! which this client uses"}},
+		{name: "same name with PLAIN", have: ann, file: ann, adjust: password(Differs),
+			options: Options{Caller: Caller{Principal: "User:ann", Mechanism: "PLAIN"}},
+			want:    []string{"update user ann: password=[hidden]"}},
 		{name: "own user", have: "users: {ann: , bob: , root: }", file: "users: {bob: }",
 			adjust:  func(s *State) { s.Access.SuperUsers = []string{"User:root"} },
 			options: Options{Prune: true, Caller: asAnn}, want: []string{"? it is the caller", "? super user"}},
 		{name: "owner of a token", have: "users: {ann: , bob: }", file: "users: {bob: }",
-			options: Options{Prune: true, Caller: Caller{Mechanism: "SCRAM-SHA-256"}}, want: []string{"? delegation token"}},
+			options: Options{Prune: true,
+				Caller: Caller{Mechanism: "SCRAM-SHA-256"}}, want: []string{"? delegation token"}},
 	})
 }
 
@@ -253,7 +269,8 @@ func TestNewPasswordReplacesEveryMechanism(t *testing.T) {
 }
 
 func TestSchemas(t *testing.T) {
-	const file = `schemas: {s: {compatibility: full, versions: [{format: avro, schema: '"int"'}, {format: avro, schema: '"long"'}]}}`
+	const file = `schemas: {s: {compatibility: full,
+		versions: [{format: avro, schema: '"int"'}, {format: avro, schema: '"long"'}]}}`
 	has := func(level sr.CompatibilityLevel, versions ...int) func(*State) {
 		return func(s *State) { s.Subjects = map[string]Subject{"s": {true, level, versions}, "other": {Exists: true}} }
 	}

@@ -93,7 +93,8 @@ func (p *planner) checkThrottling(before limits) {
 			entity, limit := after.effective(user, p.Caller.ClientID, kind)
 			isLowered := limit != 0 && (old == 0 || limit < old)
 			if isLowered && limit < minCallerLimit {
-				p.rejectf(positions[entity], "%s=%s could lock out the caller; declare a quota of at least %d for its user",
+				p.rejectf(positions[entity],
+					"%s=%s could lock out the caller; declare a quota of at least %d for its user",
 					kind, formatLimit(limit), minCallerLimit)
 				return
 			}

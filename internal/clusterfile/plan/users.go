@@ -43,7 +43,8 @@ func (p *planner) planUsers() {
 		p.plan.Warnf("users without a password in the file are not created: %s", someOf(uncreated))
 	}
 	if len(unverified) > 0 {
-		p.plan.Warnf("this listener does not offer SCRAM, so passwords were not compared (--reset-passwords sets them): %s",
+		p.plan.Warnf("passwords were not compared, because this listener lacks their SCRAM mechanism; "+
+			"--reset-passwords sets them: %s",
 			someOf(unverified))
 	}
 
@@ -74,7 +75,7 @@ func (p *planner) updateUser(want clusterfile.User, have User) bool {
 		return false
 	}
 
-	if p.authenticatesAs(want.Name) {
+	if p.usesSCRAM() && p.Caller.Principal == "User:"+want.Name {
 		isInUse := func(c admin.Credential) bool { return c.Mechanism.String() == p.Caller.Mechanism }
 		if have.Password != Matches || slices.ContainsFunc(obsolete, isInUse) {
 			p.rejectf(want.Position, "the file changes the credentials of %s, which this client uses; apply it as "+
@@ -124,10 +125,6 @@ func (p *planner) pruneUser(name string) {
 }
 
 func (p *planner) usesSCRAM() bool { return strings.HasPrefix(p.Caller.Mechanism, "SCRAM-") }
-
-// authenticatesAs reports whether the caller uses the stored credentials of a user. Blumfeld also checks PLAIN
-// passwords against them.
-func (p *planner) authenticatesAs(user string) bool { return p.Caller.Principal == "User:"+user }
 
 func describeCredentials(credentials []admin.Credential) string {
 	words := make([]string, len(credentials))

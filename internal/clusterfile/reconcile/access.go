@@ -76,7 +76,9 @@ func (s *session) readClusterOperations(ctx context.Context) ([]acl.Operation, e
 
 // readUsers returns all users. With verify, it authenticates as each declared one, because no request returns anything
 // that a password could be compared with.
-func (s *session) readUsers(ctx context.Context, declared []clusterfile.User, verify bool) (map[string]plan.User, error) {
+func (s *session) readUsers(
+	ctx context.Context, declared []clusterfile.User, verify bool,
+) (map[string]plan.User, error) {
 	existing, err := s.admin.Users(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the users: %w", err)

@@ -16,6 +16,10 @@ import (
 // maxRecords is the number of metadata records that one request may create. Kafka's limit is 10,000.
 const maxRecords = 5000
 
+// timePerPartition extends a timeout while brokers create or delete logs. Apache Kafka serves none of the partitions
+// of a request until it has created them all.
+const timePerPartition = 100 * time.Millisecond
+
 // split divides items into requests of at most maxRecords. A larger item gets a request of its own.
 func split[T any](items []T, records func(T) int) [][]T {
 	var chunks [][]T
@@ -85,7 +89,11 @@ func (r *Run) applySeeds(ctx context.Context) error {
 	if len(r.seeds) == 0 {
 		return nil
 	}
-	skipped, err := seed.Write(ctx, r.session.admin, r.seeds, r.session.Timeout)
+	patience := r.session.Timeout
+	for _, t := range r.validated {
+		patience += time.Duration(t.partitions) * timePerPartition
+	}
+	skipped, err := seed.Write(ctx, r.session.admin, r.seeds, patience)
 	for _, name := range skipped {
 		r.Warnf("topic %s has received other records in the meantime, so this run stopped seeding it", name)
 	}

@@ -31,7 +31,8 @@ func (s *session) readSettings(
 	for chunk := range slices.Chunk(names, maxDescribed) {
 		in := kmsg.NewPtrDescribeConfigsRequest()
 		for _, name := range chunk {
-			in.Resources = append(in.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name})
+			in.Resources = append(in.Resources,
+				kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name})
 		}
 		out, err := in.RequestWith(ctx, from)
 		if err != nil {
@@ -39,7 +40,8 @@ func (s *session) readSettings(
 		}
 		for _, r := range out.Resources {
 			if err := responseError(r.ErrorCode, r.ErrorMessage); err != nil {
-				return nil, fmt.Errorf("cannot read the configuration of %s: %w", resourceName(kind, r.ResourceName), err)
+				return nil, fmt.Errorf("cannot read the configuration of %s: %w",
+					resourceName(kind, r.ResourceName), err)
 			}
 			all[r.ResourceName] = newSettings(r.Configs)
 		}
@@ -135,7 +137,8 @@ func (s *session) alterConfigs(ctx context.Context, steps []plan.ConfigStep, val
 		for _, r := range out.Resources {
 			if err := responseError(r.ErrorCode, r.ErrorMessage); err != nil {
 				at := positions[admin.Resource{Type: r.ResourceType, Name: r.ResourceName}]
-				problems = append(problems, at.Errorf("cannot configure %s: %w", resourceName(r.ResourceType, r.ResourceName), err))
+				problems = append(problems,
+					at.Errorf("cannot configure %s: %w", resourceName(r.ResourceType, r.ResourceName), err))
 			}
 		}
 	}

@@ -50,11 +50,14 @@ func (e *exporter) exportTopics(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	existing, err := e.findTopics(ctx, nil)
-	if err != nil {
+	var topics map[string]*plan.Topic
+	err = e.retryWhileTopicsChange(ctx, func() error {
+		existing, err := e.findTopics(ctx, nil)
+		if err == nil {
+			topics, err = e.describeTopics(ctx, existing)
+		}
 		return err
-	}
-	topics, err := e.describeTopics(ctx, existing)
+	})
 	if err != nil {
 		return err
 	}
@@ -65,7 +68,8 @@ func (e *exporter) exportTopics(ctx context.Context) error {
 			e.warnf("topic %s is omitted, because a mirror manages it", name)
 			continue
 		}
-		t := clusterfile.Topic{Name: name, Partitions: int32(len(have.Partitions)), Config: plan.Overrides(have.Settings)}
+		t := clusterfile.Topic{Name: name, Partitions: int32(len(have.Partitions))}
+		t.Config = plan.Overrides(have.Settings)
 		if brokers > 1 { // a single broker's replication factor must not carry over to a cluster
 			t.Replicas = int16(have.Replicas)
 		}
@@ -179,10 +183,12 @@ func exportSchema(s sr.Schema, stored map[string][]sr.SubjectSchema) (clusterfil
 	for _, r := range s.References {
 		ref := clusterfile.Reference{Name: r.Name, Subject: r.Subject, Version: r.Version}
 		if versions, exported := stored[r.Subject]; exported {
-			ref.Version = 1 + slices.IndexFunc(versions, func(v sr.SubjectSchema) bool { return v.Version == r.Version })
+			isReferenced := func(v sr.SubjectSchema) bool { return v.Version == r.Version }
+			ref.Version = 1 + slices.IndexFunc(versions, isReferenced)
 		}
 		if ref.Version <= 0 {
-			return out, fmt.Errorf("reference %s names version %d of %s, which is deleted", r.Name, r.Version, r.Subject)
+			return out, fmt.Errorf("reference %s names version %d of %s, which is deleted",
+				r.Name, r.Version, r.Subject)
 		}
 		out.References = append(out.References, ref)
 	}

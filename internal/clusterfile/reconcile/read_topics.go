@@ -127,7 +127,8 @@ func (s *session) describeTopics(ctx context.Context, existing []*admin.Topic) (
 
 	for _, t := range existing {
 		topics[t.Name] = &plan.Topic{
-			Topic: t, Replicas: plan.ReplicationFactor(t, moves), Settings: settings[t.Name], Mirrored: mirrored[t.Name],
+			Topic: t, Replicas: plan.ReplicationFactor(t, moves), Settings: settings[t.Name],
+			Mirrored: mirrored[t.Name],
 		}
 	}
 	return topics, nil

@@ -99,7 +99,8 @@ func IsPermanent(err error) bool {
 	}
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		transient := []*kerr.Error{
-			kerr.InvalidReplicationFactor, kerr.BrokerNotAvailable, kerr.OutOfOrderSequenceNumber, kerr.UnknownServerError,
+			kerr.InvalidReplicationFactor, kerr.BrokerNotAvailable, kerr.OutOfOrderSequenceNumber,
+			kerr.UnknownServerError,
 		}
 		return !code.Retriable && !slices.Contains(transient, code)
 	}

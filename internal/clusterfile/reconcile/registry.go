@@ -131,7 +131,8 @@ func (r *registry) resolve(ctx context.Context, s clusterfile.Schema) (_ sr.Sche
 			version = found.Version
 		}
 		complete = complete && version > 0
-		out.References = append(out.References, sr.SchemaReference{Name: ref.Name, Subject: ref.Subject, Version: version})
+		out.References = append(out.References,
+			sr.SchemaReference{Name: ref.Name, Subject: ref.Subject, Version: version})
 	}
 	return out, complete, nil
 }
@@ -159,7 +160,8 @@ func (r *registry) validate(ctx context.Context, steps []plan.SchemaStep) error 
 		}
 		if !result.Is {
 			reasons := strings.Join(result.Messages, "; ")
-			problems = append(problems, version.Errorf("the schema is not compatible with subject %s: %.500s", name, reasons))
+			problems = append(problems,
+				version.Errorf("the schema is not compatible with subject %s: %.500s", name, reasons))
 		}
 	}
 	return problems.Err()

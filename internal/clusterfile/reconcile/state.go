@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/internal/clusterfile"
 	"blumfeld/internal/clusterfile/plan"
+	"blumfeld/internal/lib/backoff"
 )
 
 // readState sends no request for a section that the file lacks, so the caller needs no permissions for it.
@@ -28,7 +30,11 @@ func (r *Run) readState(ctx context.Context, file *clusterfile.File) (*plan.Stat
 		if state.Brokers, err = s.countBrokers(ctx); err != nil {
 			return nil, err
 		}
-		if state.Topics, err = s.readDeclaredTopics(ctx, file.Topics, r.options); err != nil {
+		err = s.retryWhileTopicsChange(ctx, func() (err error) {
+			state.Topics, err = s.readDeclaredTopics(ctx, file.Topics, r.options)
+			return err
+		})
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -81,6 +87,19 @@ func (s *session) countBrokers(ctx context.Context) (int, error) {
 		return 0, err
 	}
 	return len(layout.Nodes), nil
+}
+
+// retryWhileTopicsChange repeats a read in which a listed topic was unknown to a later request. Another client has then
+// deleted it, or has created it so recently that not every broker knows it.
+func (s *session) retryWhileTopicsChange(ctx context.Context, read func() error) error {
+	pauses := backoff.Backoff{Min: 10 * time.Millisecond, Max: 500 * time.Millisecond}
+	for start := time.Now(); ; {
+		err := read()
+		isStale := errors.Is(err, kerr.UnknownTopicOrPartition)
+		if !isStale || time.Since(start) > s.Timeout || !backoff.Sleep(ctx, pauses.Next()) {
+			return err
+		}
+	}
 }
 
 func isDenied(err error) bool {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -95,7 +96,8 @@ func (s *session) growTopics(ctx context.Context, topics []clusterfile.Topic, va
 		positions := positionsOf(chunk)
 		for _, t := range out.Topics {
 			if err := responseError(t.ErrorCode, t.ErrorMessage); err != nil {
-				problems = append(problems, positions[t.Topic].Errorf("cannot add partitions to topic %s: %w", t.Topic, err))
+				problems = append(problems,
+					positions[t.Topic].Errorf("cannot add partitions to topic %s: %w", t.Topic, err))
 			}
 		}
 	}
@@ -128,10 +130,9 @@ func (s *session) deleteTopics(ctx context.Context, topics []*admin.Topic) error
 	return nil
 }
 
-// timeoutMillis is the time that a broker may take to change a number of topics, each of which needs directories.
+// timeoutMillis is the time that a broker may take to change a number of topics.
 func (s *session) timeoutMillis(topics int) int32 {
-	const perTopic = 50
-	return int32(s.Timeout.Milliseconds()) + int32(topics)*perTopic
+	return int32((s.Timeout + time.Duration(topics)*timePerPartition).Milliseconds())
 }
 
 // hasTopics reports whether a broker has applied the steps for topics.

@@ -101,5 +101,6 @@ func (r *Run) validateAccess() error {
 	if changes == 0 || !access.Enabled || r.options.CreateOnly || slices.Contains(access.ClusterOperations, acl.Alter) {
 		return nil
 	}
-	return admin.Refusal(kerr.ClusterAuthorizationFailed, "changing users or ACLs requires the Alter permission on the cluster")
+	return admin.Refusal(kerr.ClusterAuthorizationFailed,
+		"changing users or ACLs requires the Alter permission on the cluster")
 }

@@ -40,7 +40,8 @@ func newLayout(t clusterfile.Topic, partitions int) (layout, error) {
 	fmt.Fprintln(digest, partitions)
 	for _, r := range t.Records {
 		if r.Partition < -1 || int(r.Partition) >= partitions {
-			return l, r.Errorf("topic %s has no partition %d; its last partition is %d", t.Name, r.Partition, partitions-1)
+			return l, r.Errorf("topic %s has no partition %d; its last partition is %d",
+				t.Name, r.Partition, partitions-1)
 		}
 		partition := max(r.Partition, 0)
 		if r.Partition == -1 && r.Key != nil {

@@ -1,6 +1,7 @@
 package seed
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,9 @@ const maxRequest = 4 << 20
 
 // Write writes the missing seed records of existing topics, and returns once they are acknowledged. It retries until it
 // has made no progress for the duration of timeout. skipped names the topics that turned out to have other records.
-func Write(ctx context.Context, c *admin.Client, targets []Target, timeout time.Duration) (skipped []string, err error) {
+func Write(
+	ctx context.Context, c *admin.Client, targets []Target, timeout time.Duration,
+) (skipped []string, err error) {
 	w := writer{client: c, targets: targets, timeout: timeout, advanced: time.Now()}
 	pauses := backoff.Backoff{Min: 10 * time.Millisecond, Max: 500 * time.Millisecond}
 	for {
@@ -103,6 +106,7 @@ type request struct {
 	*kmsg.ProduceRequest
 	size   int
 	counts map[admin.Place]int // records in each batch
+	names  map[[16]byte]string // topics by ID
 }
 
 // nextRequests returns the next request for each leader that has records left.
@@ -121,7 +125,7 @@ func (w *writer) nextRequests() map[int32]*request {
 			}
 			if r.size < maxRequest {
 				records, count := p.nextBatch(t, partition.ID, p.written[partition.ID], time.Now())
-				r.add(partition.Place(), records, count)
+				r.add(p.topic, partition.ID, records, count)
 			}
 		}
 	}
@@ -130,19 +134,20 @@ func (w *writer) nextRequests() map[int32]*request {
 
 func (w *writer) newRequest() *request {
 	in := kmsg.NewPtrProduceRequest()
-	in.Version = 12 // the last with topic names
 	in.Acks, in.TimeoutMillis = -1, int32(w.timeout.Milliseconds())
-	return &request{ProduceRequest: in, counts: make(map[admin.Place]int)}
+	return &request{ProduceRequest: in, counts: make(map[admin.Place]int), names: make(map[[16]byte]string)}
 }
 
-func (r *request) add(at admin.Place, records []byte, count int) {
-	if len(r.Topics) == 0 || r.Topics[len(r.Topics)-1].Topic != at.Topic {
-		r.Topics = append(r.Topics, kmsg.ProduceRequestTopic{Topic: at.Topic})
+// add also sets the topic's ID, with which newer brokers reject the batch if the topic has been recreated.
+func (r *request) add(topic *admin.Topic, partition int32, records []byte, count int) {
+	if len(r.Topics) == 0 || r.Topics[len(r.Topics)-1].Topic != topic.Name {
+		r.Topics = append(r.Topics, kmsg.ProduceRequestTopic{Topic: topic.Name, TopicID: topic.ID})
+		r.names[topic.ID] = topic.Name
 	}
 	t := &r.Topics[len(r.Topics)-1]
-	t.Partitions = append(t.Partitions, kmsg.ProduceRequestTopicPartition{Partition: at.Partition, Records: records})
+	t.Partitions = append(t.Partitions, kmsg.ProduceRequestTopicPartition{Partition: partition, Records: records})
 	r.size += len(records)
-	r.counts[at] = count
+	r.counts[admin.Place{Topic: topic.Name, Partition: partition}] = count
 }
 
 func (w *writer) send(ctx context.Context, leader int32, r *request) error {
@@ -152,7 +157,7 @@ func (w *writer) send(ctx context.Context, leader int32, r *request) error {
 	}
 	for _, t := range out.Topics {
 		for _, result := range t.Partitions {
-			at := admin.Place{Topic: t.Topic, Partition: result.Partition}
+			at := admin.Place{Topic: cmp.Or(t.Topic, r.names[t.TopicID]), Partition: result.Partition}
 			count, sent := r.counts[at]
 			if !sent {
 				continue
@@ -161,7 +166,7 @@ func (w *writer) send(ctx context.Context, leader int32, r *request) error {
 				return w.rejection(at, count, result)
 			}
 			delete(r.counts, at)
-			w.progress[t.Topic].written[at.Partition] += count
+			w.progress[at.Topic].written[at.Partition] += count
 			w.advanced = time.Now()
 		}
 	}
