@@ -18,6 +18,10 @@ const (
 	apiTimeout = 30 * time.Second
 	// quorumTimeout outlasts the election of a controller.
 	quorumTimeout = 10 * time.Second
+	// unreadyTimeout outlasts failed probes of a broker that serves, as under load or with a stale DNS cache.
+	unreadyTimeout = 30 * time.Second
+	// restartTime is less than a pod is unready while it restarts, and more than a single failed probe.
+	restartTime = 3 * time.Second
 	// removalTimeout is how long a removed broker gets to notice its removal.
 	removalTimeout = 15 * time.Second
 	// logInterval is how often an unchanged reason for waiting is logged.
@@ -64,35 +68,50 @@ type departure struct {
 	ahead            int32
 	predecessorEnded bool
 
-	restarting, unknownSize, noQuorum, notMember stopwatch
+	restarting, unknownSize, unready, predecessorUnready, noQuorum, notMember stopwatch
+}
+
+// verdict is the outcome of one poll.
+type verdict struct {
+	stop   bool
+	reason string // empty for a stop that had nothing to wait for
+}
+
+func stopBecause(reason string) verdict { return verdict{stop: true, reason: reason} }
+
+func keepServing(format string, args ...any) verdict {
+	return verdict{reason: fmt.Sprintf(format, args...)}
 }
 
 // wait returns when the broker may shut down, or when ctx ends.
 func (d *departure) wait(ctx context.Context) {
 	d.size = -1
-	var logged string
+	var logged verdict
 	var loggedAt time.Time
-	for {
-		reason := d.obstacle(ctx)
-		if reason == "" || ctx.Err() != nil {
-			break
-		}
-		if reason != logged || time.Since(loggedAt) >= logInterval {
-			d.logger.Warn("the pod is terminating, but the broker keeps serving: " + reason)
-			logged, loggedAt = reason, time.Now()
+	v := d.decide(ctx)
+	for ; !v.stop && ctx.Err() == nil; v = d.decide(ctx) {
+		if v != logged || time.Since(loggedAt) >= logInterval {
+			d.logger.Warn("the pod is terminating, but the broker keeps serving: " + v.reason)
+			logged, loggedAt = v, time.Now()
 		}
 		backoff.Sleep(ctx, pollInterval)
 	}
+	if ctx.Err() != nil {
+		return
+	}
+
+	if v.reason != "" {
+		d.logger.Warn("stopping the broker without further waiting: " + v.reason)
+	}
 	if d.size < 0 {
-		d.logger.Warn("stopping without a drain, because the size of the StatefulSet is unknown")
+		d.logger.Warn("stopping the broker without a drain: the size of the StatefulSet is unknown")
 	}
 	backoff.Sleep(ctx, settleTime)
 }
 
 func (d *departure) wasSurplus() bool { return d.resizedTo > 0 }
 
-// obstacle returns the reason why the broker must keep serving, or "".
-func (d *departure) obstacle(ctx context.Context) string {
+func (d *departure) decide(ctx context.Context) verdict {
 	size, err := d.cluster.Replicas(ctx)
 	if err == nil {
 		d.size = size
@@ -101,21 +120,21 @@ func (d *departure) obstacle(ctx context.Context) string {
 
 	switch {
 	case d.size == 0:
-		return ""
+		return verdict{stop: true}
 	case d.size > 0 && d.ordinal >= d.size:
-		if denied && !d.cluster.Ready(ctx, d.ordinal) {
-			return "" // the namespace is being deleted, with the pod's permissions and its host name
+		if d.unready.elapsed(denied && !d.cluster.Ready(ctx, d.ordinal)) >= unreadyTimeout {
+			return stopBecause("the pod has lost its permissions and is unreachable, as when its namespace is deleted")
 		}
 		return d.drain(ctx)
 	case d.size < 0 && !denied && d.unknownSize.elapsed(true) < apiTimeout:
-		return fmt.Sprintf("cannot read the size of the StatefulSet: %v", err)
+		return keepServing("cannot read the size of the StatefulSet: %v", err)
 	}
 	return d.restart(ctx)
 }
 
-func (d *departure) drain(ctx context.Context) string {
-	d.restarting.elapsed(false)
-	d.ahead, d.predecessorEnded = max(d.ahead, d.ordinal-d.size), false
+func (d *departure) drain(ctx context.Context) verdict {
+	d.restarting, d.predecessorUnready, d.predecessorEnded = stopwatch{}, stopwatch{}, false
+	d.ahead = max(d.ahead, d.ordinal-d.size)
 	if d.resizedTo == 0 || d.size < d.resizedTo {
 		d.resizedTo = d.size // even a failed attempt may start a drain
 	}
@@ -124,11 +143,11 @@ func (d *departure) drain(ctx context.Context) string {
 	removed := errors.Is(err, errNotMember)
 	switch {
 	case d.notMember.elapsed(removed) >= removalTimeout:
-		return ""
+		return stopBecause(errNotMember.Error())
 	case err == nil || removed:
-		return fmt.Sprintf("draining, because replicas was lowered to %d", d.size)
+		return keepServing("draining, because replicas was lowered to %d", d.size)
 	}
-	return fmt.Sprintf("replicas was lowered to %d, but %v; to keep the broker, raise replicas again", d.size, err)
+	return keepServing("replicas was lowered to %d, but %v; to keep the broker, raise replicas again", d.size, err)
 }
 
 func (d *departure) resize(ctx context.Context) error {
@@ -139,30 +158,32 @@ func (d *departure) resize(ctx context.Context) error {
 	return err
 }
 
-func (d *departure) restart(ctx context.Context) string {
+func (d *departure) restart(ctx context.Context) verdict {
+	waited := d.restarting.elapsed(true)
 	if d.wasSurplus() && d.resizedTo < d.size {
-		if err := d.resize(ctx); err != nil && d.restarting.elapsed(true) < d.stopWait {
-			return fmt.Sprintf("cannot cancel the drain: %v", err)
+		if err := d.resize(ctx); err != nil && waited < d.stopWait {
+			return keepServing("cannot cancel the drain: %v", err)
 		}
 	}
-	if d.restarting.elapsed(true) >= d.stopWait*time.Duration(1+d.ahead) {
-		return ""
-	}
 
-	awaited, waiting := d.awaitedPod(ctx)
-	if !waiting || !d.cluster.Ready(ctx, d.ordinal) {
-		return ""
+	awaited, found := d.awaitedPod(ctx)
+	switch {
+	case !found:
+		return verdict{stop: true}
+	case waited >= d.stopWait*time.Duration(1+d.ahead):
+		return stopBecause(fmt.Sprintf("pod %d did not become ready within stopWaitSeconds", awaited))
+	case d.unready.elapsed(!d.cluster.Ready(ctx, d.ordinal)) >= unreadyTimeout:
+		return stopBecause("the broker is not ready")
+	case d.noQuorum.elapsed(d.cluster.LacksQuorum(ctx)) >= quorumTimeout:
+		return stopBecause("the cluster has no quorum")
 	}
-	if d.noQuorum.elapsed(d.cluster.LacksQuorum(ctx)) >= quorumTimeout {
-		return "" // there is no majority left to protect
-	}
-	return fmt.Sprintf("waiting for pod %d", awaited)
+	return keepServing("waiting for pod %d", awaited)
 }
 
 // awaitedPod returns a lower pod that is out of sync or has yet to restart.
 func (d *departure) awaitedPod(ctx context.Context) (pod int32, found bool) {
 	if d.ahead > 0 && !d.predecessorEnded {
-		d.predecessorEnded = !d.cluster.Ready(ctx, d.ordinal-1)
+		d.predecessorEnded = d.predecessorUnready.elapsed(!d.cluster.Ready(ctx, d.ordinal-1)) >= restartTime
 		return d.ordinal - 1, true
 	}
 	for pod := range d.ordinal {

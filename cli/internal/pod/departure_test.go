@@ -78,13 +78,24 @@ func TestDeparture(t *testing.T) {
 		stops    time.Duration
 		resizes  string
 	}{
-		"restart":                   {timeline: []state{{size: 5}}},
-		"restart without a Role":    {timeline: []state{{sizeErr: errDenied}}},
-		"restart of an unready pod": {timeline: []state{{size: 5, down: []int32{0, 4}}}},
-		"scale to zero":             {timeline: []state{{size: 0, down: []int32{0}}}},
+		"restart":                {timeline: []state{{size: 5}}},
+		"restart without a Role": {timeline: []state{{sizeErr: errDenied}}},
+		"scale to zero":          {timeline: []state{{size: 0, down: []int32{0}}}},
 		"restart waits for a lower pod": {
 			timeline: []state{{size: 5, lagging: []int32{1}}, {from: minute, size: 5}},
 			stops:    minute,
+		},
+		"restart of an unready pod": {
+			timeline: []state{{size: 5, down: []int32{0, 4}}},
+			stops:    unreadyTimeout,
+		},
+		"restart outwaits failed probes of its own broker": {
+			timeline: []state{
+				{size: 5, down: []int32{0, 4}},
+				{from: unreadyTimeout / 2, size: 5, down: []int32{0}},
+				{from: minute, size: 5},
+			},
+			stops: minute,
 		},
 		"restart gives up": {
 			timeline: []state{{size: 5, down: []int32{1}}},
@@ -127,8 +138,11 @@ func TestDeparture(t *testing.T) {
 			stops:    minute,
 		},
 		"namespace deletion ends an impossible drain": {
-			timeline: []state{{size: 1, resizeErr: impossible}, {from: minute, sizeErr: errDenied, down: []int32{4}}},
-			stops:    minute,
+			timeline: []state{
+				{size: 1, resizeErr: impossible},
+				{from: minute, sizeErr: errDenied, resizeErr: unreachable, down: []int32{4}},
+			},
+			stops: minute + unreadyTimeout,
 		},
 		"a higher size cancels the drain": {
 			timeline: []state{{size: 4}, {from: minute, size: 5}},
@@ -144,6 +158,8 @@ func TestDeparture(t *testing.T) {
 			timeline: []state{
 				{size: 1, resizeErr: impossible},
 				{from: minute, size: 5},
+				{from: 2 * minute, size: 5, down: []int32{3}}, // one failed probe
+				{from: 2*minute + pollInterval, size: 5},
 				{from: 10 * minute, size: 5, down: []int32{3}},
 				{from: 11 * minute, size: 5},
 			},
