@@ -3,6 +3,7 @@ package clusterfile
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"regexp"
 	"strings"
@@ -23,7 +24,7 @@ const (
 // parseDocument returns the root of the only document of a text, with aliases replaced by their targets. The parser
 // works on nodes and not on Go values, so that scalars such as no, 0755 and 1e3 keep their spelling.
 func parseDocument(path, text string) (*yaml.Node, *Problem) {
-	text = joinSurrogates(text)
+	text = adaptJSON(text)
 	limits := loaderlimits.New(loaderlimits.DepthValue(maxDepth))
 	loader, err := yaml.NewLoader(strings.NewReader(text), yaml.WithPlugin(limits))
 	if err != nil {
@@ -54,18 +55,21 @@ func parseDocument(path, text string) (*yaml.Node, *Problem) {
 	return root, e.expand(root, 0)
 }
 
-// joinSurrogates rewrites the one JSON spelling that the YAML library rejects: a character escaped as a surrogate pair.
-func joinSurrogates(text string) string {
-	if !strings.Contains(text, `\u`) || !json.Valid([]byte(text)) {
+// adaptJSON rewrites what a JSON string may contain but the YAML library misreads or rejects: unescaped Unicode line
+// breaks and control characters, and a character escaped as a surrogate pair.
+func adaptJSON(text string) string {
+	if !json.Valid([]byte(text)) {
 		return text
 	}
-	escapes := regexp.MustCompile(`\\\\|\\u[dD][89abAB]..\\u[dD][c-fC-F]..`)
-	return escapes.ReplaceAllStringFunc(text, func(escape string) string {
+	const backslash, pair = `\\\\`, `\\u[dD][89abAB]..\\u[dD][c-fC-F]..`
+	const unescaped = `[\x7f-\x9f\x{2028}\x{2029}\x{feff}\x{fffe}\x{ffff}]`
+	pattern := regexp.MustCompile(backslash + "|" + pair + "|" + unescaped)
+	return pattern.ReplaceAllStringFunc(text, func(match string) string {
 		var character string
-		if escape == `\\` || json.Unmarshal([]byte(`"`+escape+`"`), &character) != nil {
-			return escape
+		if err := json.Unmarshal([]byte(`"`+match+`"`), &character); err != nil {
+			return match
 		}
-		return character
+		return fmt.Sprintf(`\U%08x`, []rune(character)[0])
 	})
 }
 

@@ -116,8 +116,8 @@ func TestNamesStayText(t *testing.T) {
 }
 
 func TestJSONEscapes(t *testing.T) {
-	file := mustParse(t, `{"groups": {"\ud83d\ude00\/\u00e9\\ud83d\\ude00": {}}}`)
-	if got := file.Groups[0].Name; got != `😀/é\ud83d\ude00` {
+	file := mustParse(t, `{"groups": {"\ud83d\ude00\/\u00e9\\ud83d\\ude00`+"\u0085"+`": {}}}`)
+	if got := file.Groups[0].Name; got != `😀/é\ud83d\ude00`+"\u0085" {
 		t.Errorf("got %s", got)
 	}
 }

@@ -196,14 +196,3 @@ func plainInteger(text string) string {
 	}
 	return exact.Num().String()
 }
-
-func (p *parser) boolean(n *yaml.Node, what string) bool {
-	if n == nil {
-		return false
-	}
-	text, ok := p.text(n, what)
-	if ok && !strings.EqualFold(text, "true") && !strings.EqualFold(text, "false") {
-		p.failf(n, "%s must be true or false, not %.100q", what, text)
-	}
-	return strings.EqualFold(text, "true")
-}
