@@ -80,8 +80,7 @@ func (r *Request) Abandon() {
 }
 
 func (d *Deps) eventsOf(r *Request, response kmsg.Response) iter.Seq[audit.Event] {
-	// A consumer with manually assigned partitions commits in the same way as a tool that resets offsets.
-	routine := r.Key == kmsg.OffsetCommit.Int16() && !r.Software.inspectsGroups
+	routine := r.isRoutine()
 	if response == nil { // the handler hung up, possibly before it authorized the request
 		response = ErrorResponse(r.Body, kerr.UnknownServerError.Code)
 		routine = true
@@ -100,6 +99,21 @@ func (d *Deps) eventsOf(r *Request, response kmsg.Response) iter.Seq[audit.Event
 			}
 		}
 	}
+}
+
+// isRoutine reports whether a change needs no more permissions than any application has, and its sender shows no sign
+// of being an administrator. Such a client must not be able to displace administrative changes.
+func (r *Request) isRoutine() bool {
+	switch kmsg.Key(r.Key) {
+	case kmsg.OffsetCommit: // a consumer with manually assigned partitions commits in the same way as a tool
+		fromTool := r.Software.resetsOffsets || r.Identity.via() == audit.Console
+		return !fromTool || !r.May(acl.Delete, acl.Group(groupOf(r.Body)))
+	case kmsg.LeaveGroup, kmsg.AlterShareGroupOffsets:
+		return !r.May(acl.Delete, acl.Group(groupOf(r.Body)))
+	case kmsg.CreateDelegationToken, kmsg.RenewDelegationToken, kmsg.ExpireDelegationToken:
+		return !r.May(acl.Alter, acl.Cluster())
+	}
+	return false
 }
 
 // actor returns the sender of a request.

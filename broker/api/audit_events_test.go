@@ -155,24 +155,39 @@ func scramble(random *rand.Rand, v reflect.Value) {
 	}
 }
 
-// Only authorized clients may add to the changes stream, or anybody could displace its events.
-func TestClientWithoutPermissionsAddsNoChange(t *testing.T) {
-	f := newGroupFixture(t)
+// An application must not be able to add to the changes stream, or it could displace its events.
+func TestApplicationAddsNoChange(t *testing.T) {
+	f := newGroupFixture(t, "delegation.token.secret.key", "key")
 	f.topic(hidden, 1)
 	f.coordinator()
-	f.Policy, f.sender = new(acl.Policy), Identity{Principal: "User:nobody"}
-	f.software.inspectsGroups = true
+	f.Policy, f.sender = new(acl.Policy), Identity{Principal: "User:app"}
+	f.allow(acl.Read, acl.Group(hidden))
+	f.allow(acl.Read, acl.Topic(hidden))
+	f.allow(acl.Write, acl.Topic(hidden))
+	f.software.resetsOffsets = true
 	f.newAuditLog()
+	check := func(in kmsg.Request) {
+		if events := f.takeEvents(audit.Query{ChangesOnly: true}); len(events) > 0 {
+			t.Errorf("%s v%d: %q", kmsg.NameForKey(in.Key()), in.GetVersion(), events[0])
+		}
+	}
+
 	random := rand.New(rand.NewPCG(1, 1))
 	forEachAuditedVersion(func(in kmsg.Request) {
 		for range 30 {
 			scramble(random, reflect.ValueOf(in).Elem())
 			f.send(in)
 		}
-		if events := f.takeEvents(audit.Query{ChangesOnly: true}); len(events) > 0 {
-			t.Errorf("%s v%d: %q", kmsg.NameForKey(in.Key()), in.GetVersion(), events[0])
-		}
+		check(in)
 	})
+
+	token := ask[*kmsg.CreateDelegationTokenResponse](f, new(kmsg.CreateDelegationTokenRequest))
+	f.send(&kmsg.RenewDelegationTokenRequest{HMAC: token.HMAC, RenewTimeMillis: 60_000})
+	page, err := f.AuditLog.Read(t.Context(), audit.Query{Resource: token.TokenID, Result: audit.Success})
+	if err != nil || len(page.Events) != 2 {
+		t.Errorf("got the token's events %+v, %v", page.Events, err)
+	}
+	check(new(kmsg.RenewDelegationTokenRequest))
 }
 
 func TestAuditEvents(t *testing.T) {
@@ -266,8 +281,11 @@ func TestOffsetResetIsAChangeButACheckpointIsRoutine(t *testing.T) {
 	f.send(commit)
 	equal(t, "changes by a consumer", f.takeEvents(audit.Query{ChangesOnly: true}), nil)
 
-	f.software.Learn(new(kmsg.DescribeGroupsRequest))
-	f.send(commit)
+	f.software.Learn(&kmsg.DescribeGroupsRequest{Groups: []string{"g"}})
+	for range 3 { // only the first follows a description
+		f.software.Learn(commit)
+		f.send(commit)
+	}
 	const want = "alter-offsets group:g success offsets=0:5 topic=orders topic_id="
 	if got := f.takeEvents(audit.Query{ChangesOnly: true}); len(got) != 1 || !strings.HasPrefix(got[0], want) {
 		t.Errorf("changes by a tool: %q", got)

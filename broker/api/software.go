@@ -11,8 +11,11 @@ type Software struct {
 	name, version     string
 	minInitialDelayMs int32 // minimum delay of a group's initial rebalance
 	broker            bool  // the client claims to be a broker; callers must also check its permissions
-	// inspectsGroups is true once the client has listed or described groups, as tools do before they reset offsets.
-	inspectsGroups bool
+
+	// Tools describe a group before they reset its offsets, whereas consumers only commit. So each described group
+	// makes one later commit count as a reset.
+	describedGroups int32
+	resetsOffsets   bool // the latest OffsetCommit counts as a reset
 }
 
 // Learn records the client software from an ApiVersions request, and notes requests that only tools send.
@@ -25,9 +28,15 @@ func (s *Software) Learn(request kmsg.Request) {
 	switch in := request.(type) {
 	case *kmsg.ApiVersionsRequest:
 		s.learnName(in)
-	case *kmsg.ListGroupsRequest, *kmsg.DescribeGroupsRequest, *kmsg.ConsumerGroupDescribeRequest,
-		*kmsg.StreamsGroupDescribeRequest:
-		s.inspectsGroups = true
+	case *kmsg.DescribeGroupsRequest:
+		s.describedGroups = max(s.describedGroups, int32(len(in.Groups)))
+	case *kmsg.ConsumerGroupDescribeRequest:
+		s.describedGroups = max(s.describedGroups, int32(len(in.Groups)))
+	case *kmsg.StreamsGroupDescribeRequest:
+		s.describedGroups = max(s.describedGroups, int32(len(in.Groups)))
+	case *kmsg.OffsetCommitRequest:
+		s.resetsOffsets = s.describedGroups > 0
+		s.describedGroups = max(s.describedGroups-1, 0)
 	}
 }
 

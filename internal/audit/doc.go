@@ -4,13 +4,15 @@
 // # Design
 //
 // The goal is a record of every administrative change that a client without permissions can neither erase nor use to
-// slow the node down. Events therefore go to one of two streams, each with half of the disk budget:
+// slow the node down. Events therefore go to one of three streams, each with its own share of the disk budget:
 //
-//   - The changes stream has one line for each change that took effect, or may have. Only an authorized client can add
-//     to it. [Log.Record] waits until these lines are durable, so an acknowledged change survives a power loss.
-//   - The aggregated stream has everything that a client can repeat at will: failed authentication, denied and failed
-//     requests, and routine changes. An aggregator limits it to a fixed number of lines per minute, and nobody waits
-//     for it.
+//   - changes has one line for each administrative change that took effect, or may have. [Log.Record] waits until these
+//     lines are durable, so an acknowledged change survives a power loss.
+//   - routine has the changes that applications make, or are permitted to make, all the time.
+//   - refused has failed authentication, and denied and failed requests.
+//
+// Clients can repeat the last two kinds at will, so an aggregator limits each to a fixed number of lines per minute, and
+// nobody waits for them.
 //
 // A stream is a sequence of numbered JSON Lines files. Files are never renamed, so readers and log shippers need no
 // coordination with the writer.

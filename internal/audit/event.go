@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -23,7 +24,7 @@ type Event struct {
 	// Count is the number of occurrences that the event stands for.
 	Count int `json:"count"`
 
-	// Routine marks a change that applications make continually. It is aggregated, so that it cannot displace others.
+	// Routine marks a change that applications can make continually. It is aggregated, so that it displaces no other.
 	Routine bool `json:"-"`
 }
 
@@ -88,14 +89,10 @@ func (e Event) Details() string {
 	return strings.Join(parts, " ")
 }
 
-// isChange reports whether the event belongs in the changes stream.
-func (e Event) isChange() bool { return !e.Routine && (e.Result == Success || e.Result == Unknown) }
-
 // Size limits in bytes. Even if JSON escapes every byte, a line fits in the smallest file.
 const (
 	maxField  = 256
-	maxValue  = 4 << 10
-	maxValues = 8 << 10 // all keys and values of an event
+	maxValues = 4 << 10 // all keys and values of an event
 )
 
 // ellipsis marks truncated text. As a key, it marks omitted values.
@@ -106,26 +103,31 @@ func (e Event) bounded() Event {
 	for _, field := range []*string{&e.Resource, &e.Error, &e.Principal, &e.Address, &e.Listener, &e.ClientID} {
 		*field = truncate(*field, maxField)
 	}
-	if len(e.Values) == 0 {
-		return e
+	if len(e.Values) > 0 {
+		e.Values = boundedValues(e.Values)
 	}
+	return e
+}
 
-	const overhead = 8 // of a key and value in JSON
+// boundedValues shares the space equally among the longest values, so that they cannot displace a short one.
+func boundedValues(all map[string]string) map[string]string {
+	const overhead = 16 // of a truncated key and value in JSON
+	keys := slices.SortedFunc(maps.Keys(all), func(a, b string) int {
+		return cmp.Or(cmp.Compare(len(a)+len(all[a]), len(b)+len(all[b])), cmp.Compare(a, b))
+	})
 	values := make(map[string]string)
 	room := maxValues
-	for _, key := range slices.Sorted(maps.Keys(e.Values)) {
-		value := truncate(e.Values[key], maxValue)
-		key = truncate(key, maxField)
-		size := len(key) + len(value) + overhead
-		if size > room {
+	for i, fullKey := range keys {
+		key := truncate(fullKey, maxField)
+		if room < len(key)+overhead {
 			values[ellipsis] = ellipsis
-			continue
+			break
 		}
-		room -= size
-		values[key] = value
+		share := room/(len(keys)-i) - len(key) - overhead
+		values[key] = truncate(all[fullKey], max(share, 0))
+		room -= len(key) + len(values[key]) + overhead
 	}
-	e.Values = values
-	return e
+	return values
 }
 
 func truncate(text string, limit int) string {

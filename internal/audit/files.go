@@ -16,7 +16,7 @@ import (
 
 const (
 	// MinBytes is the smallest disk budget of a Log.
-	MinBytes = 1 << 20
+	MinBytes = 2 << 20
 	// maxFileBytes bounds the memory for reading a file.
 	maxFileBytes = 4 << 20
 	// minFiles is the number of files in a full stream, so that deleting one loses only a small part.
@@ -87,9 +87,14 @@ func (f files) append(lines []byte) (rest []byte, err error) {
 	}
 }
 
-// makeDir does not create the parent directory, whose absence may mean that a disk is not mounted.
+// makeDir creates a directory that only its owner can read, but keeps the permissions of an existing one. It does not
+// create the parent, whose absence may mean that a disk is not mounted.
 func (f files) makeDir() error {
-	if err := f.fs.Mkdir(f.dir); err != nil && !errors.Is(err, fs.ErrExist) {
+	err := f.fs.Mkdir(f.dir)
+	if err == nil {
+		err = vfs.Protect(f.fs, f.dir)
+	}
+	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return f.fs.SyncDir(filepath.Dir(f.dir))

@@ -45,28 +45,29 @@ type Log struct {
 	stop    func()
 	reading chan struct{} // has an element during a Read, to bound memory
 
-	mu                  sync.Mutex
-	changes, aggregated stream
-	aggregator          aggregator
-	lastTime            time.Time     // of the latest event
-	flushed             chan struct{} // closed after the next attempt to write the pending lines
-	writingSince        time.Time     // zero while the writer is idle
-	closed              bool
+	mu                        sync.Mutex
+	changes, routine, refused stream
+	lastTime                  time.Time     // of the latest event
+	flushed                   chan struct{} // closed after the next attempt to write the pending lines
+	writingSince              time.Time     // zero while the writer is idle
+	closed                    bool
 }
 
 // stream holds the lines that wait for one stream's files.
 type stream struct {
-	files   files // immutable
-	pending []byte
-	lost    int   // events that did not fit in pending
-	err     error // of the last attempt to write
+	files      files      // immutable
+	aggregator aggregator // unused for changes
+	pending    []byte
+	lost       int   // events that did not fit in pending
+	err        error // of the last attempt to write
 }
 
 // Open returns a Log without accessing the disk. The caller must call Close.
 func Open(o Options) *Log {
 	l := &Log{opts: o, wake: make(chan struct{}, 1), reading: make(chan struct{}, 1), flushed: make(chan struct{})}
 	l.changes.files = files{fs: o.FS, dir: o.Dir, name: "changes", budget: o.Bytes / 2, reserve: changesReserve}
-	l.aggregated.files = files{fs: o.FS, dir: o.Dir, name: "aggregated", budget: o.Bytes / 2, reserve: aggregatedReserve}
+	l.routine.files = files{fs: o.FS, dir: o.Dir, name: "routine", budget: o.Bytes / 4, reserve: aggregatedReserve}
+	l.refused.files = files{fs: o.FS, dir: o.Dir, name: "refused", budget: o.Bytes / 4, reserve: aggregatedReserve}
 	l.stop = background.Go(l.writeLoop)
 	return l
 }
@@ -91,8 +92,8 @@ func (l *Log) RecordAll(events iter.Seq[Event]) {
 	for e := range events {
 		e = e.bounded()
 		e.Count = 1
-		if !e.isChange() {
-			l.addAggregated(e)
+		if s := l.streamFor(e); s != &l.changes {
+			l.addAggregated(s, e)
 			continue
 		}
 		unflushed = true
@@ -105,6 +106,18 @@ func (l *Log) RecordAll(events iter.Seq[Event]) {
 	}
 }
 
+func (l *Log) streamFor(e Event) *stream {
+	switch {
+	case e.Result == Failed, e.Result == Denied:
+		return &l.refused
+	case e.Routine:
+		return &l.routine
+	}
+	return &l.changes
+}
+
+func (l *Log) streams() []*stream { return []*stream{&l.changes, &l.routine, &l.refused} }
+
 func (l *Log) addChange(e Event) (pendingBytes int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -112,12 +125,12 @@ func (l *Log) addChange(e Event) (pendingBytes int) {
 	return len(l.changes.pending)
 }
 
-func (l *Log) addAggregated(e Event) {
+func (l *Log) addAggregated(s *stream, e Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if first, ok := l.aggregator.add(e, time.Now()); ok {
+	if first, ok := s.aggregator.add(e, time.Now()); ok {
 		first.Count = 1
-		l.enqueueLocked(&l.aggregated, first)
+		l.enqueueLocked(s, first)
 		l.wakeWriter()
 	}
 }

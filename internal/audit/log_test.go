@@ -202,15 +202,21 @@ func TestFloodDisplacesNoChange(t *testing.T) {
 		fs := vfs.NewMem(nil)
 		l := open(t, fs, time.Now)
 		l.Record(deletion("orders"))
+		purge := deletion("x-repartition")
+		purge.Routine = true
 		for minute := range 8 {
 			for i := range 2 * maxDistinct {
 				l.Record(denial(fmt.Sprint(minute, "-", i), "secrets"))
+			}
+			if minute == 0 {
+				l.Record(purge)
 			}
 			wait.Pass(window + time.Second)
 		}
 
 		wantResources(t, readAll(t, l, Query{ChangesOnly: true}), "orders")
-		if used := diskUsage(t, fs); used > MinBytes || used < MinBytes/3 {
+		wantResources(t, readAll(t, l, Query{Result: Success}), "orders x-repartition")
+		if used := diskUsage(t, fs); used > MinBytes/3 || used < MinBytes/5 {
 			t.Errorf("the log uses %d bytes", used)
 		}
 	})
@@ -235,7 +241,7 @@ func TestAggregationKeepsTheCount(t *testing.T) {
 
 		wait.Pass(window)
 		synctest.Wait()
-		if l.aggregator.counts != nil || l.nextFlush() != nil {
+		if l.refused.aggregator.counts != nil || l.nextFlush() != nil {
 			t.Error("an idle log still has counters or a timer")
 		}
 	})
@@ -276,13 +282,13 @@ func TestFullDisk(t *testing.T) {
 
 		full.Store(true)
 		large := deletion("large")
-		large.Values = map[string]string{"v": strings.Repeat("x", maxValue)}
-		for range 2 * maxPending / maxValue {
+		large.Values = map[string]string{"v": strings.Repeat("x", maxValues)}
+		for range 2 * maxPending / maxValues {
 			l.Record(large)
 		}
 		full.Store(false)
 		wait.Pass(3 * retryInterval)
-		if lost := total(readAll(t, l, Query{ResourceType: "audit-log"})); lost < maxPending/maxValue {
+		if lost := total(readAll(t, l, Query{ResourceType: "audit-log"})); lost < maxPending/maxValues/2 {
 			t.Errorf("the log reports %d lost events", lost)
 		}
 	})
@@ -324,6 +330,14 @@ func TestLargestEventFitsInAFile(t *testing.T) {
 			t.Errorf("got %d events, or no marks of truncation", len(got))
 		}
 	})
+}
+
+func TestLongValuesDisplaceNoShortOne(t *testing.T) {
+	long := strings.Repeat("x", maxValues)
+	got := boundedValues(map[string]string{"a": long, "b": long, "retention.ms": "1"})
+	if got["retention.ms"] != "1" || len(got) != 3 || min(len(got["a"]), len(got["b"])) < maxValues/3 {
+		t.Errorf("got %.20q", got)
+	}
 }
 
 func TestPagingAcrossAClockJump(t *testing.T) {

@@ -23,7 +23,7 @@ type Query struct {
 	ResourceType string `json:",omitempty"`
 	Resource     string `json:",omitempty"`
 	Result       Result `json:",omitempty"`
-	// ChangesOnly leaves out the aggregated events.
+	// ChangesOnly leaves out refusals and routine changes.
 	ChangesOnly bool `json:",omitempty"`
 
 	Limit int `json:",omitempty"` // 0 means DefaultLimit

@@ -27,12 +27,13 @@ func (l *Log) Read(ctx context.Context, q Query) (Response, error) {
 	}
 	l.awaitFlush()
 
-	s := search{query: q}
-	if err := s.scanFiles(ctx, l.changes.files); err != nil {
-		return Response{}, err
+	streams := l.streams()
+	if q.ChangesOnly {
+		streams = []*stream{&l.changes}
 	}
-	if !q.ChangesOnly {
-		if err := s.scanFiles(ctx, l.aggregated.files); err != nil {
+	s := search{query: q}
+	for _, stream := range streams {
+		if err := s.scanFiles(ctx, stream.files); err != nil {
 			return Response{}, err
 		}
 	}

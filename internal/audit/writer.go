@@ -3,6 +3,7 @@ package audit
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 )
 
@@ -25,27 +26,30 @@ func (l *Log) writeLoop(ctx context.Context) {
 func (l *Log) nextFlush() <-chan time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	var waits []time.Duration
 	for _, s := range l.streams() {
 		if s.err != nil || s.lost > 0 {
-			return time.After(retryInterval)
+			waits = append(waits, retryInterval)
+		}
+		if !s.aggregator.ends.IsZero() {
+			waits = append(waits, time.Until(s.aggregator.ends))
 		}
 	}
-	if l.aggregator.ends.IsZero() {
+	if len(waits) == 0 {
 		return nil
 	}
-	return time.After(time.Until(l.aggregator.ends))
+	return time.After(slices.Min(waits))
 }
 
-func (l *Log) streams() []*stream { return []*stream{&l.changes, &l.aggregated} }
-
-// flush makes one attempt to write the pending lines of both streams.
+// flush makes one attempt to write the pending lines of all streams.
 func (l *Log) flush() {
 	l.mu.Lock()
 	now := time.Now()
-	windowEnded := !l.aggregator.ends.IsZero() && !now.Before(l.aggregator.ends)
-	if windowEnded || l.closed {
-		for _, summary := range l.aggregator.endWindow(now) {
-			l.enqueueLocked(&l.aggregated, summary)
+	for _, s := range l.streams() {
+		if l.closed || !now.Before(s.aggregator.ends) {
+			for _, summary := range s.aggregator.endWindow(now) {
+				l.enqueueLocked(s, summary)
+			}
 		}
 	}
 	flushed := l.flushed

@@ -92,6 +92,7 @@ type change struct {
 	action, resourceType, resource string
 	values                         values
 	routine                        bool
+	notAttempted                   bool // an error does not leave the outcome unknown
 }
 
 type values = map[string]string
@@ -120,6 +121,9 @@ func (c change) event(code int16) audit.Event {
 		Values:       c.values,
 		Routine:      c.routine,
 		Result:       resultOf(code),
+	}
+	if c.notAttempted && e.Result == audit.Unknown {
+		e.Result = audit.Failed
 	}
 	if code != 0 {
 		e.Error = kerr.TypedErrorForCode(code).Message

@@ -16,7 +16,7 @@ type topicPartition struct {
 type partitionList map[int16][]string
 
 // maxListed bounds the memory of a partitionList. The audit log truncates an even shorter list.
-const maxListed = 3000
+const maxListed = 2000
 
 // add adds a partition. Its new value, such as an offset, may be empty.
 func (l partitionList) add(code int16, partition int32, value string) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/internal/audit"
@@ -57,8 +56,7 @@ func deleteTopics(in *kmsg.DeleteTopicsRequest, out *kmsg.DeleteTopicsResponse, 
 		if t.TopicID != [16]byte{} {
 			c.values = values{topicIDKey: idText(t.TopicID)}
 		}
-		// The handler has neither authorized nor attempted the deletion, so the outcome is not unknown.
-		c.routine = in.TimeoutMillis <= 0 && t.ErrorCode == kerr.RequestTimedOut.Code
+		c.notAttempted = in.TimeoutMillis <= 0 // the handler reports a timeout even without authorization
 		emit(c, t.ErrorCode)
 	}
 }

@@ -18,8 +18,8 @@ import (
 	"blumfeld/internal/kafka/rpc"
 )
 
-// timeout is how long a node may take to search its files.
-const timeout = 10 * time.Second
+// maxSearchTime is how long a node may take to search its files.
+const maxSearchTime = 20 * time.Second
 
 // Page has the newest events that match a query.
 type Page struct {
@@ -67,8 +67,13 @@ func Events(ctx context.Context, a *admin.Client, q audit.Query) (Page, error) {
 	return merge(slices.Concat(brokers, controllers), q.PageSize())
 }
 
-// ask queries the sources at the same time.
+// ask queries the sources at the same time. It uses at most half of the remaining time, so that a hung broker leaves
+// some for the controllers.
 func ask(ctx context.Context, a *admin.Client, sources []*source) {
+	timeout := maxSearchTime
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = min(timeout, time.Until(deadline)/2)
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var asking sync.WaitGroup
