@@ -21,13 +21,15 @@ def main(root: pathlib.Path) -> None:
     pod = next(m for m in manifests if m["kind"] == "StatefulSet")["spec"]["template"]["spec"]
     broker = pod["containers"][0]
 
-    directory = root / named(broker["volumeMounts"], "init")["mountPath"].lstrip("/")
+    path = named(broker["env"], "BLUMFELD_INIT")["value"]
+    mount = next(m for m in broker["volumeMounts"] if path.startswith(m["mountPath"] + "/"))
+    directory = root / mount["mountPath"].lstrip("/")
     directory.mkdir(parents=True)
-    for source in named(pod["volumes"], "init")["projected"]["sources"]:
+    for source in named(pod["volumes"], mount["name"])["projected"]["sources"]:
         files = config_maps[source["configMap"]["name"]]["binaryData"]
         for item in source["configMap"]["items"]:
             (directory / item["path"]).write_bytes(base64.b64decode(files[item["key"]]))
-    print(root / named(broker["env"], "BLUMFELD_INIT")["value"].lstrip("/"))
+    print(root / path.lstrip("/"))
 
 
 if __name__ == "__main__":
