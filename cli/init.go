@@ -28,8 +28,8 @@ func (f *flags) loadInit(env environment) (*clusterfile.File, error) {
 	return file, checkConfigKeys(file)
 }
 
-// checkConfigKeys rejects the keys that this broker does not know. Load accepts them, because a cluster file can also be
-// meant for another Kafka implementation.
+// checkConfigKeys rejects the keys that this broker does not know. Load accepts them, because a cluster file can also
+// be meant for another Kafka implementation.
 func checkConfigKeys(file *clusterfile.File) error {
 	var problems clusterfile.Problems
 	check := func(at clusterfile.Position, defs *config.Defs, values clusterfile.Config) {

@@ -1,5 +1,5 @@
-// Command billing is an example service that writes an invoice for each order. It owns the pricing, and does not contain
-// any code that creates topics, schemas or test data: they are declared in kafka/cluster.yaml.
+// Command billing is an example service that writes an invoice for each order. It owns the pricing, and does not
+// contain code that creates topics, schemas or test data: they are declared in kafka/cluster.yaml.
 package main
 
 import (

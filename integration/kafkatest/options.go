@@ -41,8 +41,8 @@ func Topic(name string, partitions int, configs ...string) Option {
 	}
 }
 
-// Init creates the topics, seed records and other resources of a cluster file before Start returns, and again after each
-// [Broker.Reset], like `blumfeld --init`. The file's ACLs take effect only with [Secure].
+// Init creates the topics, seed records and other resources of a cluster file before Start returns, and again after
+// each [Broker.Reset], like `blumfeld --init`. The file's ACLs take effect only with [Secure].
 func Init(path string) Option {
 	return func(s *settings) (err error) {
 		if s.init != nil {

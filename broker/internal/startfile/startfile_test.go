@@ -27,11 +27,13 @@ func TestReadinessWhileAttemptsFail(t *testing.T) {
 		"restarted single node, rejected": {singleNode: true, restarted: true, failure: permanent, fatal: true},
 		"standalone, unavailable":         {singleNode: true, standalone: true, failure: transient, fatal: true},
 		"first node, unavailable":         {singleNode: true, failure: transient},
-		"restarted single node":           {singleNode: true, standalone: true, restarted: true, failure: transient, readyLate: true},
-		"new member, rejected":            {failure: permanent},
-		"new member, unavailable":         {failure: transient},
-		"restarted member, rejected":      {restarted: true, failure: permanent, readyAtOnce: true, readyLate: true},
-		"restarted member, unavailable":   {restarted: true, failure: transient, readyLate: true},
+		"restarted single node": {
+			singleNode: true, standalone: true, restarted: true, failure: transient, readyLate: true,
+		},
+		"new member, rejected":          {failure: permanent},
+		"new member, unavailable":       {failure: transient},
+		"restarted member, rejected":    {restarted: true, failure: permanent, readyAtOnce: true, readyLate: true},
+		"restarted member, unavailable": {restarted: true, failure: transient, readyLate: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
