@@ -81,7 +81,8 @@ func registerSchema(ctx context.Context, v *visit) (any, error) {
 
 	if v.form.Has("check") {
 		var result compatibility
-		if err := v.callRegistry(ctx, http.MethodPost, "/compatibility"+path+"&verbose=true", content, &result); err != nil {
+		err := v.callRegistry(ctx, http.MethodPost, "/compatibility"+path+"&verbose=true", content, &result)
+		if err != nil {
 			return page.failed(err), nil
 		}
 		all, err := v.schemas(ctx)
@@ -136,7 +137,8 @@ func (p *registerPage) content() (registry.Content, error) {
 // parseReference parses NAME=SUBJECT[@VERSION], as `blumfeld schema register --reference` does.
 func parseReference(line string) (registry.Reference, error) {
 	name, subject, _ := strings.Cut(line, "=")
-	r := registry.Reference{Name: strings.TrimSpace(name), Subject: strings.TrimSpace(subject), Version: registry.Latest}
+	name, subject = strings.TrimSpace(name), strings.TrimSpace(subject)
+	r := registry.Reference{Name: name, Subject: subject, Version: registry.Latest}
 	if r.Name == "" || r.Subject == "" {
 		return r, invalidField("Invalid reference %.255q: expected NAME=SUBJECT or NAME=SUBJECT@VERSION.", line)
 	}
