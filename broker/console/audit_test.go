@@ -143,3 +143,12 @@ func TestAuditLogDisabled(t *testing.T) {
 	s := open(t, kafkatest.Properties(map[string]string{"blumfeld.audit.enable": "false"}))
 	s.expect("audit", "Events of node 1 are missing: the audit log is disabled", "No events on the nodes that responded.")
 }
+
+// A reset resembles the routine commit of a consumer without a group membership, but must be listed as a change.
+func TestOffsetResetIsAudited(t *testing.T) {
+	s := open(t, kafkatest.Topic("orders", 1))
+	s.produce(&kgo.Record{Topic: "orders", Value: []byte("a")})
+	s.commit("billing", "orders", 1)
+	s.change("reset", s.formOf(s.get("reset?name=billing&to=earliest"), "reset"))
+	s.expectEvents("changes=1&action=alter-offsets", "User:ANONYMOUS alter-offsets group billing success offsets=0:0")
+}
