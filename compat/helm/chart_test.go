@@ -22,7 +22,7 @@ outside: {host: "kafka-{id}.example.com", annotations: {hostname: "kafka-{id}.ex
 // everything enables all optional resources.
 const everything = secure + `
 networkPolicy: {enabled: true}
-serviceMonitor: {enabled: true}
+serviceMonitor: {enabled: true, user: prometheus}
 prometheusRule: {enabled: true}
 init: {file: "topics: {orders: }"}
 `
@@ -45,6 +45,7 @@ func TestWrongValues(t *testing.T) {
 		`enabled: false`:                                         "condition",
 		`init: {secret: passwords}`:                              "no cluster file",
 		`rbac: {create: false}`:                                  "set existingSecret",
+		`users: {secret: a}, serviceMonitor: {enabled: true}`:    "set serviceMonitor.user",
 		`replica: 3`:                                             "replica",
 		`replicas: -1`:                                           "replicas",
 		`storage: {size: 10GB}`:                                  "size",
@@ -113,6 +114,23 @@ func TestValuesOfThePod(t *testing.T) {
 	} {
 		render(t, values, nil).find(t, "StatefulSet", release).expect(t, want)
 	}
+}
+
+// The values volumes and volumeMounts share their names with the chart's volumes.
+func TestVolumeNames(t *testing.T) {
+	t.Parallel()
+	set := render(t, everything+"tier: {caSecret: ca}", nil).find(t, "StatefulSet", release)
+	var names []string
+	for _, volume := range podTemplate(set, "spec")["volumes"].([]any) {
+		names = append(names, volume.(map[string]any)["name"].(string))
+	}
+	slices.Sort(names)
+	const want = "blumfeld-init blumfeld-kubernetes cluster config tier-ca tls tmp users"
+	if got := strings.Join(names, " "); got != want {
+		t.Errorf("the volumes are %s; want %s", got, want)
+	}
+	set.expect(t, `"mountPath":"/etc/blumfeld/tls","name":"tls"`,
+		`"mountPath":"/etc/blumfeld/init","name":"blumfeld-init"`)
 }
 
 func TestTier(t *testing.T) {
@@ -243,7 +261,7 @@ func TestOptionalResources(t *testing.T) {
 	all.find(t, "PrometheusRule", release).expect(t, `"alert":"BlumfeldNodeDown"`, `{{ $labels.instance }}`)
 	all.find(t, "NetworkPolicy", release).expect(t, `{"podSelector":{}}`, `{"ports":[{"port":9094}]}`)
 	all.find(t, "ServiceMonitor", release).expect(t, `"app.kubernetes.io/component":"pods"`,
-		`"password":{"key":"admin","name":"passwords"}`, `"scheme":"https"`, `"serverName":"kafka.shop.svc"`)
+		`"password":{"key":"prometheus","name":"passwords"}`, `"scheme":"https"`, `"serverName":"kafka.shop.svc"`)
 	all.find(t, "Service", release+"-pods").expect(t, `"app.kubernetes.io/component":"pods"`)
 	// With the brokers' name label, the pod would become an endpoint of their Services.
 	all.find(t, "Pod", release+"-test").expect(t, `"helm.sh/hook":"test"`, `"app.kubernetes.io/name":"blumfeld-tools"`)
@@ -252,20 +270,24 @@ func TestOptionalResources(t *testing.T) {
 	all.find(t, "ServiceMonitor", release).expect(t, `"password":{"key":"console-password","name":"kafka-cluster"}`)
 }
 
-// running returns a StatefulSet and its pods, of which the lowest are ready.
-func running(t *testing.T, values string, pods, ready int) objects {
-	set := render(t, fmt.Sprintf("replicas: %d\n%s", pods, values), nil).find(t, "StatefulSet", release)
+// podTemplate returns the metadata or the spec of a StatefulSet's pods.
+func podTemplate(set object, field string) map[string]any {
+	return set.Spec["template"].(map[string]any)[field].(map[string]any)
+}
+
+// running returns a StatefulSet and its pods, of which the lowest are ready. It is an upgrade of previous, if given.
+func running(t *testing.T, values string, pods, ready int, previous ...object) objects {
+	set := render(t, fmt.Sprintf("replicas: %d\n%s", pods, values), previous).find(t, "StatefulSet", release)
 	set.Status = map[string]any{"replicas": pods, "readyReplicas": ready}
 	all := objects{set}
 	for id := range pods {
 		status := map[bool]string{true: "True", false: "False"}[id < ready]
-		pod := object{Kind: "Pod", Status: map[string]any{
+		pod := object{Kind: "Pod", Spec: podTemplate(set, "spec"), Status: map[string]any{
 			"conditions": []map[string]string{{"type": "Ready", "status": status}},
 		}}
 		pod.Metadata.Name = fmt.Sprintf("%s-%d", release, id)
-		template := set.Spec["template"].(map[string]any)["metadata"].(map[string]any)
 		pod.Metadata.Annotations = map[string]string{}
-		for key, value := range template["annotations"].(map[string]any) {
+		for key, value := range podTemplate(set, "metadata")["annotations"].(map[string]any) {
 			pod.Metadata.Annotations[key] = value.(string)
 		}
 		all = append(all, pod)
@@ -276,6 +298,7 @@ func running(t *testing.T, values string, pods, ready int) objects {
 func TestUpgradeChecks(t *testing.T) {
 	t.Parallel()
 	const restart, noRole = "flags: [--log-level=info]\n", "rbac: {create: false}\n"
+	const account = "serviceAccountName: other\n"
 	stopped := render(t, "replicas: 0", running(t, "", 5, 5))
 	for name, c := range map[string]struct {
 		existing        objects
@@ -292,6 +315,9 @@ func TestUpgradeChecks(t *testing.T) {
 		"3 to 1 after drains":             {running(t, "", 3, 1), "replicas: 1", ""},
 		"pods that cannot drain":          {running(t, noRole, 5, 5), "replicas: 3", "cluster drain 3"},
 		"removing the Role":               {running(t, "", 5, 5), noRole + "replicas: 3", "cluster drain 3"},
+		"same service account":            {running(t, account, 5, 5), account + "replicas: 3", ""},
+		"changing the service account":    {running(t, "", 5, 5), account + "replicas: 3", "serviceAccountName"},
+		"removing the service account":    {running(t, account, 5, 5), "replicas: 3", "serviceAccountName"},
 		"5 to 3 after drains":             {running(t, noRole, 5, 3), noRole + "replicas: 3", ""},
 		"restart with fewer pods":         {running(t, "", 5, 4), restart + "replicas: 4", "loss of quorum"},
 		"5 to 0 to 3":                     {stopped, "replicas: 3", "set replicas=5"},
@@ -302,6 +328,24 @@ func TestUpgradeChecks(t *testing.T) {
 			t.Errorf("%s: %v; want refusal %q", name, err, c.refusal)
 		}
 	}
+}
+
+// An upgrade from chart 0.2.0 with --reuse-values keeps an image that does not drain.
+func TestLegacyImage(t *testing.T) {
+	t.Parallel()
+	cluster := running(t, "", 5, 5)
+	delete(cluster[0].Metadata.Annotations, "blumfeld/size") // as in chart 0.2.0
+	for upgrades := 1; upgrades <= 2; upgrades++ {
+		cluster = running(t, "", 5, 5, cluster...)
+		_, err := upgrade(t, chart, "{image: blumfeld, replicas: 3}", cluster)
+		if !strings.Contains(fmt.Sprint(err), "cluster drain 3") {
+			t.Errorf("5 to 3 after %d upgrades with the same image: %v", upgrades, err)
+		}
+	}
+
+	out, err := upgrade(t, chart, "{image: newer, replicas: 5}", cluster)
+	check(t, err)
+	parse(t, out).find(t, "StatefulSet", release).expect(t, `"blumfeld/drains":"true"`)
 }
 
 func TestDrainingPodsKeepTheirServices(t *testing.T) {

@@ -80,7 +80,7 @@ serviceMonitor:
   enabled: false
   labels: {}
   interval: "" # if empty, the default of Prometheus is used
-  user: "" # with users.secret, the user that scrapes; if empty, the first admin
+  user: "" # required with users.secret: the user that scrapes, which needs Describe on the cluster, topics and groups
   tlsConfig: {} # overrides fields of the generated TLS configuration
 prometheusRule:
   enabled: false # the rules cover all clusters that a Prometheus scrapes, so enable them in one release

@@ -9,6 +9,8 @@
   {{- fail "the release name is used in Service names: it must start with a letter, contain no dots, and have at most 50 characters; or set fullnameOverride" }}
 {{- else if and (not $v.newCluster) (eq (int $v.replicas) 1) }}
   {{- fail "a single pod has no cluster to join: set newCluster to true" }}
+{{- else if and ($v.serviceMonitor).enabled $v.users.secret (not ($v.serviceMonitor).user) }}
+  {{- fail "set serviceMonitor.user to a user in users.secret that has Describe on the cluster, topics and groups" }}
 {{- end }}
 {{- with ($v.tier | default dict).url }}
   {{- $url := printf "%s/" . }}
@@ -82,7 +84,9 @@
       {{- if and $serves (lt $size 3) (ge $last 3) }}
         {{- fail (printf "fewer than three brokers cannot hold three replicas: reduce the replication factors, and %s" $drain) }}
       {{- else if and $serves (not (and (include "blumfeld.rbac" $) (dig "metadata" "annotations" "blumfeld/drains" "" $pod))) }}
-        {{- fail (printf "pod %s-%d cannot drain itself, because it is from an older chart or rbac.create is false: %s" $name $id $drain) }}
+        {{- fail (printf "pod %s-%d cannot drain itself, because its chart or image is too old, or rbac.create is false: %s" $name $id $drain) }}
+      {{- else if and $serves (ne (dig "spec" "serviceAccountName" "default" $pod) (include "blumfeld.serviceAccount" $)) }}
+        {{- fail (printf "pod %s-%d would lose the Role that it needs to drain itself: change serviceAccountName and replicas in separate upgrades" $name $id) }}
       {{- end }}
     {{- end }}
   {{- end }}

@@ -71,6 +71,24 @@ annotations: {{- toYaml . | nindent 2 }}
 {{ if dig "create" true (.Values.rbac | default dict) }}true{{ end }}
 {{- end }}
 
+{{- define "blumfeld.serviceAccount" -}}
+{{ .Values.serviceAccountName | default "default" }}
+{{- end }}
+
+{{- /*
+The image that the release ran under chart 0.2.0, if any, which is assumed not to drain. A StatefulSet of that chart lacks
+the annotation blumfeld/size.
+*/}}
+{{- define "blumfeld.legacyImage" -}}
+{{- with lookup "apps/v1" "StatefulSet" (include "blumfeld.namespace" .) (include "blumfeld.name" .) }}
+  {{- if dig "metadata" "annotations" "blumfeld/size" "" . }}
+    {{- dig "metadata" "annotations" "blumfeld/legacy-image" "" . }}
+  {{- else }}
+    {{- (first .spec.template.spec.containers).image }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
 {{- /* The number of pods with external access. A draining pod keeps its Service, which Helm deletes at the next upgrade. */}}
 {{- define "blumfeld.outsideCount" -}}
 {{- $existing := lookup "apps/v1" "StatefulSet" (include "blumfeld.namespace" .) (include "blumfeld.name" .) -}}

@@ -9,7 +9,8 @@
 {{- $stopWait := ternary .Values.stopWaitSeconds 300 (hasKey .Values "stopWaitSeconds") | int }}
 {{- $drainWait := ternary (.Values.drainWaitSeconds | default 2592000) 0 (not (empty $rbac)) | int }}
 {{- $annotations := dict }}
-{{- if $rbac }}{{ $_ := set $annotations "blumfeld/drains" "true" }}{{ end }}
+{{- $drains := and $rbac (ne .Values.image (include "blumfeld.legacyImage" .)) }}
+{{- if $drains }}{{ $_ := set $annotations "blumfeld/drains" "true" }}{{ end }}
 {{- if $initFiles }}{{ $_ := set $annotations "checksum/init" (toJson $initFiles | sha256sum) }}{{ end -}}
 metadata:
   labels: {{ merge (include "blumfeld.selector" . | fromYaml) (.Values.podLabels | default dict) (.Values.commonLabels | default dict) | toJson }}
@@ -129,12 +130,13 @@ spec:
       {{- with $tier.caSecret }}
         {{- $_ := set $volumes "tier-ca" (dict "secret" (dict "secretName" .)) }}
       {{- end }}
+      {{- /* Volumes that chart 0.2.0 lacked have a prefix, because the value `volumes` may already use their names. */}}
       {{- if $rbac }}
         {{- /* A terminating pod's token is not renewed, and the kubelet lets that of a running pod become a day old. */}}
-        {{- $_ := set $volumes "kubernetes" (include "blumfeld.credentialsVolume" (add $drainWait 86400) | fromYaml) }}
+        {{- $_ := set $volumes "blumfeld-kubernetes" (include "blumfeld.credentialsVolume" (add $drainWait 86400) | fromYaml) }}
       {{- end }}
       {{- if $hasInit }}
-        {{- $_ := set $volumes "init" (include "blumfeld.initVolume" . | fromYaml) }}
+        {{- $_ := set $volumes "blumfeld-init" (include "blumfeld.initVolume" . | fromYaml) }}
       {{- end }}
       volumeMounts:
         - { name: data, mountPath: /var/lib/kafka }
@@ -143,7 +145,7 @@ spec:
         - {{ toJson . }}
         {{- end }}
         {{- range $key, $_ := $volumes }}
-        - { name: blumfeld-{{ $key }}, mountPath: /etc/blumfeld/{{ $key }}, readOnly: true }
+        - { name: {{ $key }}, mountPath: /etc/blumfeld/{{ trimPrefix "blumfeld-" $key }}, readOnly: true }
         {{- end }}
   volumes:
     - { name: tmp, emptyDir: {} }
@@ -151,7 +153,7 @@ spec:
     - {{ toJson . }}
     {{- end }}
     {{- range $key, $source := $volumes }}
-    - {{ set $source "name" (print "blumfeld-" $key) | toJson }}
+    - {{ set $source "name" $key | toJson }}
     {{- end }}
 {{- end }}
 

@@ -15,6 +15,6 @@ metadata: {{- include "blumfeld.metadata" $metadata | nindent 2 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-scale }
 subjects:
   - kind: ServiceAccount
-    name: {{ .Values.serviceAccountName | default "default" | quote }}
+    name: {{ include "blumfeld.serviceAccount" . | quote }}
     namespace: {{ include "blumfeld.namespace" . | quote }}
 {{- end }}

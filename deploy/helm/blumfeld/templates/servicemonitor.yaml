@@ -1,7 +1,7 @@
 {{- if (.Values.serviceMonitor).enabled }}
 {{- $monitor := .Values.serviceMonitor }}
 {{- $name := include "blumfeld.name" . }}
-{{- $user := $monitor.user | default (first .Values.users.admins) -}}
+{{- $user := $monitor.user | default "prometheus" }}{{/* the console password works with any name */ -}}
 # A ServiceMonitor can read the user name only from a Secret.
 apiVersion: v1
 kind: Secret

@@ -2,7 +2,8 @@
 {{- include "blumfeld.checkUpgrade" . }}
 {{- $pod := include "blumfeld.pod" . }}
 {{- $size := .Values.replicas | default (include "blumfeld.lastSize" .) | toString }}
-{{- $annotations := dict "blumfeld/pods" (sha256sum $pod) "blumfeld/size" $size -}}
+{{- $annotations := dict "blumfeld/pods" (sha256sum $pod) "blumfeld/size" $size }}
+{{- with include "blumfeld.legacyImage" . }}{{ $_ := set $annotations "blumfeld/legacy-image" . }}{{ end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "blumfeld.metadata" (dict "root" . "annotations" $annotations) | nindent 2 }}
