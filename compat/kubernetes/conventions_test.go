@@ -12,9 +12,7 @@ func TestRenderedManifests(t *testing.T) {
 	r := newRelease(t)
 	apply := func(values string) {
 		t.Helper()
-		args := append([]string{"template", "kafka", chart}, r.valueFiles()...)
-		manifests := r.must(withTopic+values, "helm", args...)
-		r.must(manifests, "kubectl", "apply", "-f", "-")
+		r.apply(chart, withTopic+values)
 	}
 	apply("")
 	r.awaitHealthy(3)
