@@ -46,6 +46,7 @@ type auditing struct {
 	describe adminevents.Describer
 	resource string                      // set by a handler whose request and response do not name the resource
 	wait     func(context.Context) Reply // the Reply.Wait that has yet to record the events
+	delayed  bool                        // the handler began a change, and then waited for it
 }
 
 // isAdministrative excludes the requests of consumers and coordinators that share an API with admin clients.
@@ -61,6 +62,7 @@ func (d *Deps) recordWhenDone(r *Request, reply Reply) Reply {
 	if wait := reply.Wait; wait != nil {
 		reply.Wait = func(ctx context.Context) Reply { return d.recordWhenDone(r, wait(ctx)) }
 		r.auditing.wait = reply.Wait
+		r.auditing.delayed = true
 		return reply
 	}
 	r.auditing.wait = nil
@@ -81,15 +83,20 @@ func (r *Request) Abandon() {
 
 func (d *Deps) eventsOf(r *Request, response kmsg.Response) iter.Seq[audit.Event] {
 	routine := r.isRoutine()
-	if response == nil { // the handler hung up, possibly before it authorized the request
+	if response == nil {
+		// The handler hung up because it had no memory for the response. CreateTopics can do so before authorization.
 		response = ErrorResponse(r.Body, kerr.UnknownServerError.Code)
-		routine = true
+		mayCreate := r.May(acl.Create, acl.Cluster()) || r.MaySome(acl.Create)
+		routine = r.Key == kmsg.CreateTopics.Int16() && !mayCreate
 	}
 
 	return func(yield func(audit.Event) bool) {
 		for e := range r.auditing.describe(r.Body, response) {
 			e.Actor = r.actor()
 			e.Routine = e.Routine || routine
+			if r.auditing.delayed && adminevents.Interrupted(e) {
+				e.Result = audit.Unknown
+			}
 			if e.Resource == "" {
 				e.Resource = r.auditing.resource
 			}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/internal/adminevents"
@@ -306,5 +308,35 @@ func TestDisconnectingDoesNotHideAChange(t *testing.T) {
 	r.Abandon()
 	if got := f.takeEvents(audit.Query{ChangesOnly: true}); len(got) != 1 || !strings.Contains(got[0], "before=0:2") {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestChangeWithoutADefiniteResponseIsRecorded(t *testing.T) {
+	f := newFixture(t)
+	f.newAuditLog()
+	create := &kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{
+		{Topic: "orders", NumPartitions: 1, ReplicationFactor: 1},
+	}}
+	f.send(create)
+	equal(t, "changes by a request without a timeout", f.takeEvents(audit.Query{ChangesOnly: true}), nil)
+
+	create.TimeoutMillis = 60_000
+	gaveUp := func(context.Context) Reply {
+		return respond(ErrorResponse(&kmsg.DeleteGroupsRequest{Groups: []string{"g"}}, kerr.NotCoordinator.Code))
+	}
+	for _, c := range []struct {
+		request kmsg.Request
+		reply   Reply
+		want    string
+	}{
+		{create, Reply{Hangup: errResponseTooLarge}, "create topic:orders unknown"},
+		{new(kmsg.DeleteGroupsRequest), Reply{Wait: gaveUp}, "delete group:g unknown"},
+	} {
+		r := f.request(c.request)
+		audited(r.Key, func(context.Context, *Deps, *Request) Reply { return c.reply })(t.Context(), f.Deps, r)
+		r.Abandon()
+		if got := f.takeEvents(audit.Query{ChangesOnly: true}); len(got) != 1 || !strings.HasPrefix(got[0], c.want) {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
 	}
 }

@@ -92,7 +92,6 @@ type change struct {
 	action, resourceType, resource string
 	values                         values
 	routine                        bool
-	notAttempted                   bool // an error does not leave the outcome unknown
 }
 
 type values = map[string]string
@@ -107,10 +106,33 @@ func describer[In kmsg.Request, Out kmsg.Response](describe func(In, Out, emit))
 		return func(yield func(audit.Event) bool) {
 			more := true
 			describe(in.(In), out.(Out), func(c change, code int16) {
-				more = more && yield(c.event(code))
+				e := c.event(code)
+				if e.Result == audit.Unknown && expiresImmediately(in) {
+					e.Result = audit.Failed
+				}
+				more = more && yield(e)
 			})
 		}
 	}
+}
+
+// expiresImmediately reports whether the handler reports a timeout without attempting the request.
+func expiresImmediately(in kmsg.Request) bool {
+	switch kmsg.Key(in.Key()) {
+	case kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions, kmsg.ElectLeaders, kmsg.AlterPartitionAssignments:
+		return in.(kmsg.TimeoutRequest).Timeout() <= 0
+	}
+	return false
+}
+
+// Interrupted reports whether an event's error can also mean that a broker gave up waiting for a change that it had
+// already begun.
+func Interrupted(e audit.Event) bool {
+	switch e.Error {
+	case kerr.NotCoordinator.Message, kerr.CoordinatorNotAvailable.Message, kerr.NotLeaderForPartition.Message:
+		return true
+	}
+	return false
 }
 
 func (c change) event(code int16) audit.Event {
@@ -121,9 +143,6 @@ func (c change) event(code int16) audit.Event {
 		Values:       c.values,
 		Routine:      c.routine,
 		Result:       resultOf(code),
-	}
-	if c.notAttempted && e.Result == audit.Unknown {
-		e.Result = audit.Failed
 	}
 	if code != 0 {
 		e.Error = kerr.TypedErrorForCode(code).Message

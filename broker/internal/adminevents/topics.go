@@ -46,17 +46,18 @@ func countOrDefault(n int) string {
 
 // AutomaticTopic returns the event for a topic that a client's Metadata or Streams request created.
 func AutomaticTopic(name string, code int16) audit.Event {
-	return change{action: "create", resourceType: "topic", resource: name, values: values{"automatic": "true"}}.event(code)
+	c := change{action: "create", resourceType: "topic", resource: name, values: values{"automatic": "true"}}
+	c.routine = code != 0 // clients retry continually, for example while there is no quorum
+	return c.event(code)
 }
 
 // deleteTopics follows the response, which has the names of the topics that were requested by ID.
-func deleteTopics(in *kmsg.DeleteTopicsRequest, out *kmsg.DeleteTopicsResponse, emit emit) {
+func deleteTopics(_ *kmsg.DeleteTopicsRequest, out *kmsg.DeleteTopicsResponse, emit emit) {
 	for _, t := range out.Topics {
 		c := change{action: "delete", resourceType: "topic", resource: orElse(t.Topic, "")}
 		if t.TopicID != [16]byte{} {
 			c.values = values{topicIDKey: idText(t.TopicID)}
 		}
-		c.notAttempted = in.TimeoutMillis <= 0 // the handler reports a timeout even without authorization
 		emit(c, t.ErrorCode)
 	}
 }
