@@ -58,6 +58,10 @@ func (o *fileApplier) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return o.explain(err, "nothing was changed")
 	}
+	if file.Incomplete && o.options.Prune {
+		return call.Errorf(call.Usage, "the file is an incomplete export, so --prune would delete what it lacks").
+			Try("Complete the file, and remove the comment %s.", clusterfile.IncompleteMarker)
+	}
 	cluster, err := connectForFile(o.c, o.registry)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 
 	"blumfeld/cli/call"
 	"blumfeld/cli/internal/registryclient"
+	"blumfeld/internal/clusterfile"
 	"blumfeld/internal/clusterfile/reconcile"
 )
 
@@ -44,7 +45,7 @@ func export(ctx context.Context, c *call.Call, registry string) error {
 			return err
 		}
 		for _, gap := range gaps {
-			c.Printf("# INCOMPLETE: %v\n", gap)
+			c.Printf("%s: %v\n", clusterfile.IncompleteMarker, gap)
 		}
 		_, err = c.Out.Write(text)
 		return err

@@ -81,7 +81,8 @@ func TestApplyWithAPartialView(t *testing.T) {
 
 		checkPartial := func() {
 			c.applyFile(file, asCI, "--prune", "--yes").want(call.Denied, `cannot prune topics`)
-			c.run("cluster", "export", asCI).want(call.Denied, `\A# INCOMPLETE: topics`, `team-b`)
+			partial := c.run("cluster", "export", asCI).want(call.Denied, `\A# INCOMPLETE: topics`, `team-b`).out
+			c.applyFile(partial, "--prune", "--yes").want(call.Usage, `incomplete export`)
 		}
 		checkPartial()
 		c.do("acl add ci describe,describe-configs cluster").want(0)

@@ -36,7 +36,7 @@ func TestApplyTopics(t *testing.T) {
 			return c.applyFile(fmt.Sprintf(file, partitions, retention), flags...)
 		}
 		apply(2, "7d", "--dry-run").want(call.Unwell,
-			`^\+ create topic orders.*: partitions=2, replicas=[13], retention.ms=604800000$`)
+			`^\+ create topic orders.*: partitions=2, (replicas=[13], )?retention.ms=604800000$`)
 		c.run("topic", "describe", c.name("orders")).want(call.NotFound)
 		apply(2, "7d").want(0, `^Plan: 1 to create\.\nApplied 1 change\.$`)
 		apply(2, "604800000", "--dry-run").want(0, noChanges)

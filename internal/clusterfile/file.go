@@ -24,7 +24,8 @@ type File struct {
 	Quotas  []Quota
 	Groups  []Group
 
-	Warnings []string
+	Warnings   []string
+	Incomplete bool // the text begins with IncompleteMarker
 }
 
 // Topic is an entry of the topics section.

@@ -25,6 +25,9 @@ const (
 	maxIncluded = 256 << 20 // all files that a cluster file refers to
 )
 
+// IncompleteMarker begins an export that lacks what its caller could not read.
+const IncompleteMarker = "# INCOMPLETE"
+
 // Environment provides what a cluster file refers to.
 type Environment struct {
 	Getenv func(name string) string
@@ -67,6 +70,7 @@ func Parse(path string, in io.Reader, env Environment) (*File, error) {
 		return nil, Problems{problem}
 	}
 
+	p.file.Incomplete = strings.HasPrefix(text, IncompleteMarker)
 	p.parseSections(root)
 	if len(p.problems) == 0 {
 		p.encodeRecords()

@@ -181,7 +181,9 @@ func TestProblems(t *testing.T) {
 		{"schemas: {s: {file: order.avsc, references: {x: s}}}", "circular"},
 		{"schemas: {s: {file: order.avsc, references: {x: t@2}}, t: order.avsc}", "declares only 1 of the versions"},
 		{"users: {a: {password: " + password + "}}", "it cannot be written in this file"},
-		{"users: {a: {password:" + password + "}}", "put a space after"},
+		{"users: {a: {password:" + password + "}}", "a colon and a space after"},
+		{"users: {a: {password=" + password + "}}", "a colon and a space after"},
+		{"users: {a: {password " + password + "}}", "a colon and a space after"},
 		{"users: {a: {password: {" + password + "}}}", "it cannot be written in this file"},
 		{"users: {a: {password: *" + password + "}}", "f.yaml:1: invalid YAML"},
 		{"users: {a: {password: !" + password + " }}", "tags are not supported"},
@@ -323,6 +325,13 @@ schemas: {a-value: order.avsc}
 	}
 	if got := describeRecords(file.Topics[0].Records); !reflect.DeepEqual(got, want) {
 		t.Errorf("got\n%s", strings.Join(got, "\n"))
+	}
+}
+
+func TestForeignSchemaIDIsReported(t *testing.T) {
+	file := mustParse(t, "topics: {a: {records: [{value: {base64: AAAAAGMG}, decoded_value: {id: 3}}]}}")
+	if len(file.Warnings) != 1 || !strings.Contains(file.Warnings[0], "declare subject a-value") {
+		t.Errorf("got the warnings %q", file.Warnings)
 	}
 }
 

@@ -78,9 +78,11 @@ func (p *parser) fields(n *yaml.Node, what string, keys ...string) map[string]*y
 }
 
 func (p *parser) unknownKey(e entry, what string, keys []string) {
-	name, _, joined := strings.Cut(e.name, ":") // the rest may be a password
-	if joined {
-		p.failf(e.key, "unknown key in %s; put a space after \"%.100s:\"", what, name)
+	name := e.name
+	end := strings.IndexAny(name, ":= ")
+	hasValue := end >= 0 && (name[end] != ' ' || nearest(name, keys) == "")
+	if hasValue { // which may be a password
+		p.failf(e.key, "unknown key in %s; put a colon and a space after %.100q", what, name[:end])
 	} else if meant := nearest(name, keys); meant != "" {
 		p.failf(e.key, "unknown key %.100q in %s; did you mean %s?", name, what, meant)
 	} else if strings.Contains(name, ".") && slices.Contains(keys, "config") {

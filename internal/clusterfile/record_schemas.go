@@ -39,6 +39,7 @@ func (p *parser) encodeRecords() {
 	}
 	for _, t := range p.file.Topics {
 		keys, values := subjects[t.Name+"-key"], subjects[t.Name+"-value"]
+		p.warnOfForeignSchemas(t, keys, values)
 		for i := range t.Records {
 			r := &t.Records[i]
 			decoded := p.decoded[r.Record]
@@ -51,6 +52,25 @@ func (p *parser) encodeRecords() {
 				break
 			}
 		}
+	}
+}
+
+// warnOfForeignSchemas reports the first record that was consumed with a schema and cannot be encoded again.
+func (p *parser) warnOfForeignSchemas(t Topic, keys, values Subject) {
+	for _, r := range t.Records {
+		decoded := p.decoded[r.Record]
+		var subject string
+		switch {
+		case decoded.Key != nil && len(keys.Versions) == 0:
+			subject = t.Name + "-key"
+		case decoded.Value != nil && len(values.Versions) == 0:
+			subject = t.Name + "-value"
+		default:
+			continue
+		}
+		p.warnf(r.Position, "the record keeps a schema ID of the registry that it was consumed from, "+
+			"which may mean another schema here; declare subject %s to encode it again", subject)
+		return
 	}
 }
 

@@ -53,8 +53,15 @@ func (p *planner) planACLs() {
 	}
 	for _, b := range deleted {
 		p.add(Change{Action: Delete, Kind: "acl", Name: describeACL(b)})
+		if impliesClusterAction(b) { // keeping it would make every administrator irrevocable
+			p.plan.Warnf("%s loses ClusterAction; if brokers authenticate as this principal, declare its ACL", b.Principal)
+		}
 	}
 	p.plan.Steps.DeleteACLs = deleted
+}
+
+func impliesClusterAction(b acl.Binding) bool {
+	return b.Operation == acl.All && b.Type == acl.ClusterType && b.Permission == acl.Allow
 }
 
 // IsStandIn reports whether a described ACL is the placeholder for a corrupt one. The protocol has no field for that.

@@ -32,7 +32,7 @@ func TestACLLockout(t *testing.T) {
 		{name: "own ACLs are kept", have: acls(own, topics, "old allow all cluster"), file: acls(other), options: ci,
 			want: []string{
 				"create acl allow User:app read topic:a", "delete acl allow User:old all cluster",
-				"? User:ci all cluster", "? User:ci all topic:*",
+				"? User:ci all cluster", "? User:ci all topic:*", "? User:old loses ClusterAction",
 			}},
 		{name: "a needed ACL for everyone is kept", options: ci, file: topicA + acls(own),
 			have: topicA + acls(own, "* allow all topic:a", "* allow read topic:b"),
@@ -60,7 +60,9 @@ func TestACLLockout(t *testing.T) {
 			want:    []string{"create acl deny User:* all cluster", "delete acl allow User:ci read topic:a"}},
 		{name: "listed super user", have: acls(own), file: acls(other), options: ci,
 			adjust: func(s *State) { s.Access.SuperUsers = []string{"User:ci"} },
-			want:   []string{"create acl allow User:app read topic:a", "delete acl allow User:ci all cluster"}},
+			want: []string{
+				"create acl allow User:app read topic:a", "delete acl allow User:ci all cluster", "? loses ClusterAction",
+			}},
 		{name: "unknown principal", have: acls(own, "old allow describe cluster"), file: acls(other), options: unknown,
 			want: []string{
 				"create acl allow User:app read topic:a", "delete acl allow User:old describe cluster",

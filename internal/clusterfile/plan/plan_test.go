@@ -167,7 +167,10 @@ func TestTopics(t *testing.T) {
 		{name: "other replication factor", have: "topics: {a: }", file: "topics: {a: {replicas: 2}}",
 			want: []string{"! replication factor of 3, not 2"}},
 		{name: "one broker", file: "topics: {a: {replicas: 3}}", adjust: oneBroker,
-			want: []string{"create topic a: replicas=1"}},
+			want: []string{"create topic a: replicas=1", "? one replica: a"}},
+		{name: "one broker that may be joined by others", file: "topics: {a: {replicas: 3}, b: {replicas: 1}}",
+			adjust: func(s *State) { s.Brokers, s.DefaultReplicasFit = 1, true },
+			want:   []string{"create topic a", "create topic b: replicas=1", "? one replica: a"}},
 		{name: "first broker of a cluster", file: "topics: {a: {replicas: 3}}", adjust: oneBroker,
 			options: Options{StrictReplicas: true}, want: []string{"create topic a: replicas=3"}},
 		{name: "two brokers", file: "topics: {a: {replicas: 3}}", adjust: func(s *State) { s.Brokers = 2 },
@@ -238,6 +241,11 @@ func TestUsers(t *testing.T) {
 			want:    []string{"update user ann: password=[hidden]"}},
 		{name: "exported user", file: "users: {ann: }", want: []string{"? not created: ann"}},
 		{name: "exported user exists", have: ann, file: "users: {ann: }", options: Options{Prune: true}},
+		{name: "interrupted creation", have: only256, file: ann, want: []string{
+			"update user ann: mechanisms=SCRAM-SHA-256(4096) -> SCRAM-SHA-256(4096),SCRAM-SHA-512(4096)",
+		}},
+		{name: "interrupted creation at startup", have: only256, file: ann, options: Options{CreateOnly: true},
+			want: []string{"? lacks SCRAM-SHA-512"}},
 		{name: "mechanism stays", have: ann, file: only256},
 		{name: "mechanism pruned", have: ann, file: only256, options: Options{Prune: true},
 			want: []string{
@@ -279,6 +287,9 @@ func TestSchemas(t *testing.T) {
 		{name: "registered", file: file, adjust: has(sr.CompatFull, 1, 5), options: Options{Prune: true}},
 		{name: "changed", file: file, adjust: has(sr.CompatNone, 1, 0),
 			want: []string{"update subject s: compatibility=none -> full, new-versions=1"}},
+		{name: "earlier version missing", file: file, adjust: has(sr.CompatFull, 0, 2), want: []string{"? later version"}},
+		{name: "earlier version needed", adjust: has(sr.CompatFull, 0, 2), want: []string{"! a reference or a seed"},
+			file: strings.Replace(file, "]}}", `]}, t: {format: avro, schema: '"int"', references: {r: s@1}}}`, 1)},
 		{name: "create only", file: file, adjust: has(sr.CompatNone, 1, 2), options: Options{CreateOnly: true}},
 	})
 }

@@ -12,6 +12,8 @@ import (
 type State struct {
 	// Brokers counts the registered brokers, including those that are down.
 	Brokers int
+	// DefaultReplicasFit is true if there is one broker, and its default replication factor is known to be 1.
+	DefaultReplicasFit bool
 	// Topics has the declared topics that exist and, for pruning, all others.
 	Topics map[string]*Topic
 	// Groups has the declared groups and, for pruning, all others with a configuration.

@@ -15,12 +15,16 @@ import (
 
 func (p *planner) planTopics() {
 	declared := make(map[string]bool)
+	var unreplicated []string
 	for _, want := range p.file.Topics {
 		declared[want.Name] = true
-		if p.state.Brokers == 1 && !p.StrictReplicas {
-			want.Replicas = min(want.Replicas, 1)
-		}
 		have, exists := p.state.Topics[want.Name]
+		if p.state.Brokers == 1 && !p.StrictReplicas && want.Replicas > 1 {
+			want.Replicas = p.replicasOnOneBroker()
+			if !exists {
+				unreplicated = append(unreplicated, want.Name)
+			}
+		}
 		if !exists {
 			p.createTopic(want)
 			p.seedTopic(want, len(want.Records))
@@ -33,6 +37,9 @@ func (p *planner) planTopics() {
 			p.seedTopic(want, have.MissingRecords)
 		}
 	}
+	if len(unreplicated) > 0 && !p.CreateOnly {
+		p.plan.Warnf("the cluster has one broker, so these topics get one replica: %s", someOf(unreplicated))
+	}
 
 	if !p.Prune || len(declared) == 0 {
 		return
@@ -42,6 +49,14 @@ func (p *planner) planTopics() {
 			p.pruneTopic(p.state.Topics[name])
 		}
 	}
+}
+
+// replicasOnOneBroker prefers the broker's default, because a cluster that grows adds replicas only to such topics.
+func (p *planner) replicasOnOneBroker() int16 {
+	if p.state.DefaultReplicasFit {
+		return 0
+	}
+	return 1
 }
 
 func (p *planner) createTopic(want clusterfile.Topic) {

@@ -27,7 +27,11 @@ func (p *planner) planUsers() {
 		switch {
 		case want.Password == "" && !exists:
 			uncreated = append(uncreated, want.Name)
-		case want.Password == "", exists && p.CreateOnly:
+		case want.Password == "":
+		case exists && p.CreateOnly:
+			if missing := missingMechanisms(want, have); len(missing) > 0 {
+				p.plan.Warnf("user %s lacks %s; blumfeld cluster apply adds it", want.Name, describeCredentials(missing))
+			}
 		case !exists:
 			user := admin.User{Name: want.Name, Credentials: want.Mechanisms}
 			fields := []Field{newField("mechanisms", describeCredentials(want.Mechanisms))}
@@ -91,7 +95,10 @@ func (p *planner) updateUser(want clusterfile.User, have User) bool {
 // targetCredentials includes the undeclared mechanisms that stay, so that a new password replaces the old one in all.
 func (p *planner) targetCredentials(want clusterfile.User, have User) (credentials, obsolete []admin.Credential) {
 	if !want.ExplicitMechanisms {
-		return have.Credentials, nil
+		// Each mechanism takes one request, so an interrupted run can have created only the first.
+		credentials = slices.Concat(have.Credentials, missingMechanisms(want, have))
+		slices.SortFunc(credentials, byMechanism)
+		return credentials, nil
 	}
 	credentials = slices.Clone(want.Mechanisms)
 	for _, c := range have.Credentials {
@@ -103,8 +110,16 @@ func (p *planner) targetCredentials(want clusterfile.User, have User) (credentia
 			credentials = append(credentials, c)
 		}
 	}
-	slices.SortFunc(credentials, func(a, b admin.Credential) int { return cmp.Compare(a.Mechanism, b.Mechanism) })
+	slices.SortFunc(credentials, byMechanism)
 	return credentials, obsolete
+}
+
+func byMechanism(a, b admin.Credential) int { return cmp.Compare(a.Mechanism, b.Mechanism) }
+
+func missingMechanisms(want clusterfile.User, have User) []admin.Credential {
+	return slices.DeleteFunc(slices.Clone(want.Mechanisms), func(w admin.Credential) bool {
+		return slices.ContainsFunc(have.Credentials, func(c admin.Credential) bool { return c.Mechanism == w.Mechanism })
+	})
 }
 
 func (p *planner) pruneUser(name string) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -35,6 +36,9 @@ func (r *Run) readState(ctx context.Context, file *clusterfile.File) (*plan.Stat
 			return err
 		})
 		if err != nil {
+			return nil, err
+		}
+		if state.DefaultReplicasFit, err = s.defaultReplicasFit(ctx, file.Topics, state); err != nil {
 			return nil, err
 		}
 	}
@@ -87,6 +91,20 @@ func (s *session) countBrokers(ctx context.Context) (int, error) {
 		return 0, err
 	}
 	return len(layout.Nodes), nil
+}
+
+// defaultReplicasFit asks a single broker to validate the first missing replicated topic with its default replication
+// factor. Unlike reading the property, this needs no permission beyond creating the topic.
+func (s *session) defaultReplicasFit(ctx context.Context, topics []clusterfile.Topic, state *plan.State) (bool, error) {
+	i := slices.IndexFunc(topics, func(t clusterfile.Topic) bool { return t.Replicas > 1 && state.Topics[t.Name] == nil })
+	if state.Brokers > 1 || i < 0 {
+		return false, nil
+	}
+	_, err := s.createTopics(ctx, []clusterfile.Topic{{Name: topics[i].Name}}, nil, true)
+	if _, rejected := errors.AsType[clusterfile.Problems](err); rejected {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // retryWhileTopicsChange repeats a read in which a listed topic was unknown to a later request. Another client has then
