@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -47,12 +48,12 @@ func (r *release) remove() {
 		}
 		return out
 	}
-	if r.t.Failed() {
-		r.t.Log(kubectl("get events --field-selector=type=Warning"))
+	if r.t.Failed() { // not t.Log, because the report shows only a test's last lines
+		report := []string{"== " + r.t.Name(), kubectl("get pods"), kubectl("get events --field-selector=type=Warning")}
 		for pod := range strings.FieldsSeq(kubectl("get pods -o name")) {
-			r.t.Log(pod, "\n", kubectl("logs --tail=30 "+pod))
+			report = append(report, pod, kubectl("logs --tail=30 "+pod))
 		}
-		r.t.Log(kubectl("get pods -o wide"))
+		fmt.Fprintln(os.Stderr, strings.Join(report, "\n"))
 	}
 	kubectl("delete statefulsets,deployments,jobs --all --wait=false")
 	kubectl("delete pods --all --now --wait=false")
@@ -78,7 +79,7 @@ func (r *release) kubectl(args ...string) string {
 }
 
 // baseValues run the current image, and let many releases fit on the node.
-const baseValues = `{image: "` + currentImage + `", resources: {requests: {cpu: 10m, memory: 64Mi}}}`
+const baseValues = `{image: "` + currentImage + `", resources: {requests: {cpu: 50m, memory: 64Mi}}}`
 
 // valueFiles returns helm's flags for baseValues, followed by the YAML on standard input.
 func (r *release) valueFiles() []string {
