@@ -159,6 +159,9 @@ func (n *node) serveClients(
 	if ids := n.controller.Image().AwaitedBrokers(); len(ids) > 0 {
 		n.Logger.Warn("the metadata was rebuilt, and all partitions are waiting for log end offsets from other brokers",
 			"brokers", ids, "remedy", "start these brokers, or remove a lost one with `blumfeld cluster unregister ID`")
+		if n.Init != nil {
+			n.Logger.Warn("skipping the --init file until the next startup, because the metadata was rebuilt")
+		}
 		topics.Topics, file.Apply = nil, nil // the missing brokers may already have these topics
 	}
 	if err := topics.Prepare(ctx); err != nil {

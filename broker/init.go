@@ -38,10 +38,11 @@ func (n *node) newInitializer(s *server.Server, schemas *registry.Service) *star
 }
 
 // startTopics returns the topics for package starttopics. After a reset they include those of Config.Init, which then
-// keep their IDs, so that running clients can continue to use them.
+// keep their IDs, so that running clients can continue to use them. That is not possible with Config.Mirror, which must
+// be able to claim its topics first.
 func (n *node) startTopics() []config.NewTopic {
-	if n.Init == nil || n.beforeReset == nil {
+	if n.Init == nil || n.beforeReset == nil || n.Mirror != nil {
 		return n.Topics
 	}
-	return startfile.WithTopics(n.Topics, n.Init)
+	return startfile.WithTopics(n.Topics, n.Init, int(config.DefaultReplicationFactor.Of(n.Values)))
 }

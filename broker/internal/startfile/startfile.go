@@ -24,12 +24,12 @@ const patience = 10 * time.Second
 // The goal is that a ready broker has everything in its file, but that the file never prolongs an outage:
 //
 //   - A single node applies the file before it accepts connections, so that no client can auto-create one of its topics
-//     or write ahead of the seed records. It fails to start if the file is rejected, or if a new standalone node
-//     keeps failing, because it has no other broker to wait for.
+//     or write ahead of the seed records. Its first startup fails if the file is rejected, or if attempts keep
+//     failing and it has no other broker to wait for.
 //   - A member of a cluster applies the file while it serves, because the other brokers need it as a replica. It is not
 //     ready until an attempt succeeds. Attempts are idempotent, so all brokers make them without coordination.
-//   - A restarted broker becomes ready even if its attempts keep failing, and continues them in the background. An
-//     offline partition can fail them although nothing is missing, and the broker may be needed to end that outage.
+//   - A restarted broker becomes ready even if its attempts fail or hang, and continues them in the background. An
+//     offline partition or an administrator's change can fail them, and the broker may be needed for the repair.
 type Initializer struct {
 	Apply      func(context.Context) error // makes one attempt; nil if the broker has no file
 	SingleNode bool
@@ -53,14 +53,16 @@ func (i *Initializer) Prepare(ctx context.Context) error {
 	start := time.Now()
 	for pauses := newBackoff(); ; {
 		err := i.attempt(ctx)
-		if err == nil || reconcile.IsPermanent(err) {
-			return err
+		if err == nil {
+			return nil
 		}
-		if i.Restarted || !i.Standalone {
+		rejected := reconcile.IsPermanent(err)
+		needsOthers := !rejected && !i.Standalone
+		if i.Restarted || needsOthers {
 			i.pending.Store(&err)
 			return nil
 		}
-		if time.Since(start) >= patience || !pauses.Wait(ctx) {
+		if rejected || time.Since(start) >= patience || !pauses.Wait(ctx) {
 			return err
 		}
 	}
@@ -83,8 +85,16 @@ func (i *Initializer) Finish(ctx context.Context) (stop func(), err error) {
 		close(released)
 	})
 	stop = background.Go(func(ctx context.Context) { i.retry(ctx, release) })
+	var deadline <-chan time.Time
+	if i.Restarted {
+		deadline = time.After(patience)
+	}
 	select {
 	case <-released:
+		return stop, nil
+	case <-deadline:
+		i.Logger.Warn("the broker is ready, but is still applying its --init file")
+		release()
 		return stop, nil
 	case <-ctx.Done():
 		return stop, ctx.Err()
@@ -105,17 +115,18 @@ func (i *Initializer) retry(ctx context.Context, release func()) {
 		if ctx.Err() != nil {
 			return
 		}
-		if i.pending.Load() != nil {
-			i.pending.Store(&err)
+		if reason := i.pending.Load(); reason != nil {
+			i.pending.CompareAndSwap(reason, &err) // fails if Finish has just released the broker
 		}
 
-		overdue := time.Since(start) >= patience || reconcile.IsPermanent(err)
+		rejected := reconcile.IsPermanent(err)
+		overdue := rejected || time.Since(start) >= patience
 		if overdue && !warned {
 			warned = true
 			pauses.Max = 15 * time.Second
 			i.Logger.Warn("the broker is serving clients, but cannot apply its --init file yet; will retry", "err", err)
 		}
-		if overdue && i.Restarted {
+		if rejected && i.Restarted {
 			release()
 		}
 		if !pauses.Wait(ctx) {

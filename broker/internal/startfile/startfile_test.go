@@ -14,6 +14,25 @@ import (
 	"blumfeld/integration/wait"
 )
 
+func TestReadinessWhileAnAttemptHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		i := &Initializer{Restarted: true, Logger: slog.New(slog.DiscardHandler)}
+		i.Apply = func(ctx context.Context) error {
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		if err := i.Prepare(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		start := time.Now()
+		stop, err := i.Finish(t.Context())
+		defer stop()
+		if waited := time.Since(start); err != nil || waited != patience {
+			t.Errorf("Finish returns %v after %v, want nil after %v", err, waited, patience)
+		}
+	})
+}
+
 func TestReadinessWhileAttemptsFail(t *testing.T) {
 	transient, permanent := kerr.LeaderNotAvailable, kerr.InvalidConfig
 	for name, c := range map[string]struct {
@@ -23,10 +42,12 @@ func TestReadinessWhileAttemptsFail(t *testing.T) {
 		fatal                  bool
 		readyAtOnce, readyLate bool
 	}{
-		"single node, rejected":           {singleNode: true, failure: permanent, fatal: true},
-		"restarted single node, rejected": {singleNode: true, restarted: true, failure: permanent, fatal: true},
-		"standalone, unavailable":         {singleNode: true, standalone: true, failure: transient, fatal: true},
-		"first node, unavailable":         {singleNode: true, failure: transient},
+		"single node, rejected": {singleNode: true, failure: permanent, fatal: true},
+		"restarted single node, rejected": {
+			singleNode: true, restarted: true, failure: permanent, readyAtOnce: true, readyLate: true,
+		},
+		"standalone, unavailable": {singleNode: true, standalone: true, failure: transient, fatal: true},
+		"first node, unavailable": {singleNode: true, failure: transient},
 		"restarted single node": {
 			singleNode: true, standalone: true, restarted: true, failure: transient, readyLate: true,
 		},
