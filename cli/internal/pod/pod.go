@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"blumfeld/cli/call"
+	"blumfeld/internal/lib/oserr"
 )
 
 // Variable is the environment variable in which the chart passes Settings as JSON. Unlike a flag, it is ignored by
@@ -99,7 +100,7 @@ func (s Settings) supervise(ctx context.Context, d *departure, broker func(conte
 // have stray directories, so it is only renamed.
 func (s Settings) retireDataDir(logger *slog.Logger) error {
 	retired := s.DataDir + ".drained-" + time.Now().UTC().Format("20060102T150405Z")
-	if err := os.Rename(s.DataDir, retired); err != nil {
+	if err := oserr.RetryWhileLocked(func() error { return os.Rename(s.DataDir, retired) }); err != nil {
 		return err
 	}
 	logger.Info("the broker is drained; its volume can be deleted or reused", "old_data", retired)
