@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"blumfeld/internal/queue"
 )
 
 // Window is the state machine of one share partition. It has the state of all records from the first record that the group still needs up to
@@ -42,6 +44,7 @@ type Config struct {
 	Lock          time.Duration // share.record.lock.duration.ms
 	Renew         bool          // share.renew.acknowledge.enable
 	DeadLetters   bool          // errors.deadletterqueue.topic.name is set
+	Queue         queue.Rules
 }
 
 // Load returns a Window with a stored state. s.Start must be an offset, not -1.
