@@ -72,7 +72,9 @@ type Def struct {
 	Applied bool
 	// ofRegistry is true for the topic keys of the schema registry. Kafka lacks them, so DescribeConfigs shows them only if they are set.
 	ofRegistry bool
-	kafka3     kafka3Def
+	// ofQueue is true for the group keys of work queues. DescribeConfigs also shows these only if they are set.
+	ofQueue bool
+	kafka3  kafka3Def
 	// synonyms are the broker keys that give a topic key or group key its default, the highest priority first.
 	synonyms []synonym
 }

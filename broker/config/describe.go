@@ -157,7 +157,8 @@ func describe(keys map[string]bool, only []string, entry func(key string) Entry)
 func shown(t *Defs, set map[string]string) map[string]bool {
 	keys := map[string]bool{}
 	for d := range t.All() {
-		if !d.Internal && !d.ofRegistry && !d.kafka3.removed && d != TopicTierUploadMs.def { // Kafka 4 lacks those
+		kafkaLacks := d.ofRegistry || d.ofQueue || d.kafka3.removed || d == TopicTierUploadMs.def
+		if !d.Internal && !kafkaLacks {
 			keys[d.Name] = true
 		}
 	}

@@ -38,7 +38,7 @@ func heartbeats() []struct{ interval, session GroupKey[int] } {
 	}
 }
 
-// ofBroker returns the broker key that gives a group key its default. Each group key whose type is a number has one.
+// ofBroker returns the broker key that gives a group key its default. Each group key that has limits has one.
 func (d *Def) ofBroker() *Def { return d.synonyms[0].key }
 
 // number returns the value of a broker key of type int, short or long.
@@ -47,7 +47,7 @@ func (v Values) number(d *Def) int64 { return decode[int64](v.value(d)) }
 func (v Values) groupNumber(d *Def, overrides map[string]string) int64 {
 	n, err := strconv.ParseInt(strings.TrimSpace(overrides[d.Name]), 10, 64)
 	if err != nil {
-		return v.number(d.ofBroker())
+		return integer(v.groupValue(d, nil))
 	}
 	for _, b := range bounded() {
 		if b.group == d && b.lower != nil {

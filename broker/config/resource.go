@@ -48,7 +48,7 @@ func (v Values) ValidateGroup(overrides map[string]string) error {
 	if queue := strings.TrimFunc(ErrorsDeadLetterQueueTopicName.Override(overrides), javaSpace); strings.HasPrefix(queue, "__") {
 		return errorf("errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'")
 	}
-	return nil
+	return v.checkBackoff(overrides)
 }
 
 // checkBounds returns an error if the value of a group is outside the broker's limits.

@@ -32,6 +32,7 @@ const (
 	bootstrapServers
 	offsetReset
 	nodeIDs
+	headerName
 	tagKeys // a list without repeated elements
 )
 
@@ -222,6 +223,8 @@ func (r Rule) checkString(name, v string) error {
 		if v == "" {
 			return invalid(v, name, "String must be non-empty")
 		}
+	case headerName:
+		return checkHeaderName(name, v)
 	case offsetReset:
 		after, found := strings.CutPrefix(v, "by_duration:")
 		if _, valid := duration(after); v != "earliest" && v != "latest" && !(found && valid) {

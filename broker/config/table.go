@@ -69,6 +69,9 @@ func internal(d *Def) { d.Internal = true }
 // ofRegistry marks a topic key of the schema registry.
 func ofRegistry(d *Def) { d.ofRegistry = true }
 
+// ofQueue marks a group key of work queues.
+func ofQueue(d *Def) { d.ofQueue = true }
+
 // inKafka3 gives the default that a key had in Kafka 3.9.
 func inKafka3(def string) trait { return func(d *Def) { d.kafka3.def = &def } }
 

@@ -44,9 +44,10 @@ func TestTables(t *testing.T) {
 }
 
 // TestTableSizes expects the numbers of keys of Apache Kafka 4.4.0, including
-// internal keys. One dynamic key is our own, and so are 8 topic keys. Kafka 3.9 adds 3 broker and 3 topic keys.
+// internal keys. One dynamic key is our own, and so are 8 topic keys and 5 group keys.
+// Kafka 3.9 adds 3 broker and 3 topic keys.
 func TestTableSizes(t *testing.T) {
-	for kind, want := range map[string]int{"broker": 379 + 3, "broker, dynamic only": 4, "topic": 38 + 8 + 3, "group": 27, "client metrics": 3} {
+	for kind, want := range map[string]int{"broker": 379 + 3, "broker, dynamic only": 4, "topic": 38 + 8 + 3, "group": 27 + 5, "client metrics": 3} {
 		if got := tables()[kind].Len(); got != want {
 			t.Errorf("the table %q has %d keys, want %d", kind, got, want)
 		}

@@ -104,6 +104,7 @@ func (l *Live) Delivery() func(string) *leader.Config {
 		c.Lock, c.Renew = config.Millis(config.ShareRecordLockDurationMs.Of(v, own)), config.ShareRenewAcknowledgeEnable.Of(v, own)
 		c.Reset.Earliest, c.Reset.Back = config.OffsetReset(config.ShareAutoOffsetReset.Of(v, own))
 		c.DeadLetters = config.ErrorsDeadLetterQueueTopicName.Of(v, own) != "" && l.newest().FeatureLevel(controller.ShareVersion) >= deadLettersLevel
+		c.Queue = config.QueueRules(own)
 		return &c
 	})
 }
