@@ -54,6 +54,12 @@ type ConfigChange struct {
 	Permit func(before, after map[string]string) error
 }
 
+// ConfigGuard can reject a resource's new configuration because of state in the store that img lacks. The change
+// commits only if the returned conditions still hold. Otherwise the guard is called again.
+type ConfigGuard func(
+	ctx context.Context, img *metadata.Image, r metadata.ConfigResource, configs map[string]string,
+) ([]store.Cond, error)
+
 // maxConfigValue is the maximum value length in bytes, as in Kafka's metadata records.
 const maxConfigValue = 32767
 
@@ -61,7 +67,7 @@ const maxConfigValue = 32767
 // revision rev. If validateOnly is set, nothing is written.
 //
 // Errors: InvalidRequest, InvalidConfig, UnknownTopicOrPartition, InvalidTopicException, BrokerIDNotRegistered;
-// UnsupportedVersion; RequestTimedOut if ctx ended; any Kafka error that a validator returns.
+// UnsupportedVersion; RequestTimedOut if ctx ended; any Kafka error that a validator or the guard returns.
 func (c *Controller) AlterConfigs(
 	ctx context.Context, changes []ConfigChange, validateOnly bool,
 ) (errs []error, rev int64) {
@@ -75,7 +81,7 @@ func (c *Controller) AlterConfigs(
 			errs[i] = reject(kerr.InvalidRequest, "Each resource must appear at most once.")
 			return nil
 		}
-		ch, errs[i] = c.planConfigs(img, changes[i])
+		ch, errs[i] = c.planConfigs(ctx, img, changes[i])
 		return ch
 	}
 	rev = c.updateOrValidate(ctx, validateOnly, len(changes), decide, func(i int, err error) { errs[i] = err })
@@ -84,7 +90,7 @@ func (c *Controller) AlterConfigs(
 
 // planConfigs validates a ConfigChange and returns its writes. The checks run in Kafka's order:
 // ConfigAdminManager.preprocess, then ConfigurationControlManager.
-func (c *Controller) planConfigs(img *metadata.Image, ch ConfigChange) (*change, error) {
+func (c *Controller) planConfigs(ctx context.Context, img *metadata.Image, ch ConfigChange) (*change, error) {
 	if err := CheckConfigOps(ch.Ops); err != nil {
 		return nil, err
 	}
@@ -128,7 +134,16 @@ func (c *Controller) planConfigs(img *metadata.Image, ch ConfigChange) (*change,
 	if ch.Resource.Type != metadata.ResourceBroker && maps.Equal(configs, current) {
 		return nil, nil
 	}
-	return planConfigWrite(img, ch.Resource, configs, revision)
+	write, err := planConfigWrite(img, ch.Resource, configs, revision)
+	if write == nil || c.opts.ConfigGuard == nil {
+		return write, err
+	}
+	conds, err := c.opts.ConfigGuard(ctx, img, ch.Resource, configs)
+	if err != nil {
+		return nil, err
+	}
+	write.conds = append(write.conds, conds...)
+	return write, nil
 }
 
 // planConfigWrite returns the change that stores a resource's configuration. revision is the store revision of the

@@ -49,6 +49,8 @@ type Options struct {
 	ConfigValidator func(resource metadata.ConfigResource, key, value string) error
 	// ConfigsValidator validates a resource's complete configuration after ConfigValidator has accepted each key.
 	ConfigsValidator func(resource metadata.ConfigResource, configs map[string]string) error
+	// ConfigGuard, if not nil, is the last check of a change in AlterConfigs.
+	ConfigGuard ConfigGuard
 	// ListDefault returns a key's default value and reports whether the key is of type LIST and whether it is known.
 	// APPEND and SUBTRACT apply only to lists.
 	ListDefault func(resource metadata.ConfigResource, key string) (value string, isList, known bool)

@@ -34,6 +34,9 @@ func ConfigRules(values config.Values, nodeID int32, image func() *metadata.Imag
 			}
 			return checkTierDefaults(values, nodeID, image(), perBroker, configs)
 		case metadata.ResourceGroup:
+			if err := checkQueueSettings(image(), configs); err != nil {
+				return err
+			}
 			return effective.ValidateGroup(configs)
 		case metadata.ResourceClientMetrics:
 			err := config.ValidateClientMetrics(r.Name, configs)

@@ -56,6 +56,7 @@ func StartNodeController(ctx context.Context, s store.Store, v config.Values, cl
 		Chosen:                   chosen(v),
 		FirstUsers:               firstUsers,
 		ConfigsValidator:         validateHere,
+		ConfigGuard:              guardOrdering(s, v),
 		ListDefault:              listDefault,
 		Logger:                   logger,
 	})
