@@ -25,9 +25,13 @@ type Status struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Counts
-	// Window is the limit on unfinished records. It is below share.partition.max.record.locks while the broker's queue
-	// memory is exhausted.
-	Window int `json:"window"`
+	// Retrying is the number of Waiting records that are in a backoff. The others wait for their due time.
+	Retrying int `json:"retrying"`
+	// NextDueMs is the time until the first of these others is due, or 0 if there is none.
+	NextDueMs int64 `json:"next_due_ms"`
+	// Window is the limit on unfinished records. It is below MaxWindow while the broker's queue memory is scarce.
+	Window    int `json:"window"`
+	MaxWindow int `json:"max_window"` // share.partition.max.record.locks
 	// WindowFull means that the window has no room. That is normal with a backlog. It starves members only if Backlog is
 	// positive and no record is ready.
 	WindowFull bool `json:"window_full"`
@@ -37,7 +41,11 @@ type Status struct {
 	Deleted int64 `json:"deleted"`
 	// InvalidTimes counts the records whose due time was ignored since the share partition was loaded.
 	InvalidTimes int64 `json:"invalid_times"`
-	// Blockers are the records that block the most others, in descending order, at most MaxBlockers.
+	// DeletedAgoMs and InvalidTimeAgoMs are the times since these counts last increased.
+	DeletedAgoMs     int64 `json:"deleted_ago_ms,omitempty"`
+	InvalidTimeAgoMs int64 `json:"invalid_time_ago_ms,omitempty"`
+	// Blockers are the records that block the most others, in descending order, at most MaxBlockers. They always include
+	// the one with the highest AgeMs.
 	Blockers []Blocker `json:"blockers,omitempty"`
 }
 
