@@ -33,6 +33,7 @@ func newShareFixture(t *testing.T) *shareFixture {
 	})
 	f.Shares = leader.New(leader.Options{
 		Store: f.states, Config: func(string) leader.Config { return *f.config.Load() }, MaxSessions: 5, Now: time.Now, Logger: f.Logger,
+		QueueMemoryBytes: 16 << 20,
 	})
 	t.Cleanup(f.Shares.Close)
 	return f

@@ -105,7 +105,7 @@ func (h *Housekeeper) retainPartition(p *Partition, now int64, diskFull bool) {
 		trimmed, err = p.Log().Trim(now)
 	}
 	if segments > 0 || trimmed > 0 {
-		p.waiters.notify(0 /* bytes */) // the log start offset advanced
+		p.waiters.notify(wakeAllBytes) // deleted records may have blocked others in a share group
 	}
 
 	switch {

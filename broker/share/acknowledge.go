@@ -117,7 +117,7 @@ func (p *progress) acknowledge(kind int8, c *Config, now time.Time) {
 	case Renew:
 		p.until = now.Add(c.Lock)
 	case Release:
-		p.release(c)
+		p.fail(c, now)
 	case Accept:
 		*p = progress{state: Acknowledged, count: p.count, unsaved: true}
 	case Reject:
@@ -137,6 +137,18 @@ func (p *progress) release(c *Config) {
 	*p = progress{state: Available, count: p.count, unsaved: true}
 }
 
+// fail releases a record whose processing has failed, and starts its retry backoff.
+func (p *progress) fail(c *Config, now time.Time) {
+	p.release(c)
+	p.backOff(c, now)
+}
+
+func (p *progress) backOff(c *Config, since time.Time) {
+	if backoff := c.Queue.BackoffAfter(int(p.count)); p.state == Available && backoff > 0 {
+		p.until = since.Add(backoff)
+	}
+}
+
 // giveUp makes sure that no member gets the record again.
 func (p *progress) giveUp(c *Config) {
 	*p = progress{state: Archived, count: p.count, unsaved: true}
@@ -145,33 +157,36 @@ func (p *progress) giveUp(c *Config) {
 	}
 }
 
-// Leave releases all records of a member. It reports whether the member had records.
+// Leave releases all records of a member, without a backoff. It reports whether the member had records.
 func (w *Window) Leave(member string, c *Config) (released bool) {
-	return w.all(func(p *progress) bool {
-		if p.state != acquired || p.member != member {
-			return false
-		}
-		p.release(c)
-		return true
-	})
+	held := func(p *progress) bool { return p.state == acquired && p.member == member }
+	return w.all(held, func(p *progress) { p.release(c) })
 }
 
-// Expire releases all records whose locks have ended. It reports whether there were such records.
+// Expire ends the locks and retry backoffs that have run out. It reports whether there were any.
 func (w *Window) Expire(c *Config, now time.Time) (released bool) {
-	return w.all(func(p *progress) bool {
-		if p.state != acquired || p.until.After(now) {
-			return false
+	expired := func(p *progress) bool { return !p.until.IsZero() && !p.until.After(now) }
+	return w.all(expired, func(p *progress) {
+		if p.state == acquired {
+			p.fail(c, now)
+			return
 		}
-		p.release(c)
-		return true
+		p.until = time.Time{}
 	})
 }
 
-// WakeAt returns the time at which the next lock ends. It returns the zero time if there are no locks.
+// RestartBackoffs starts the backoff of every record that has failed before, because backoffs are not stored. Call it
+// after Load. It reports whether there were such records.
+func (w *Window) RestartBackoffs(c *Config, since time.Time) bool {
+	failed := func(p *progress) bool { return p.state == Available && p.count > 0 }
+	return c.Queue.Backoff > 0 && w.all(failed, func(p *progress) { p.backOff(c, since) })
+}
+
+// WakeAt returns the time at which the next lock or retry backoff ends. It returns the zero time if there is none.
 func (w *Window) WakeAt() (t time.Time) {
 	for i := range w.runs {
-		if r := &w.runs[i]; r.state == acquired && (t.IsZero() || r.until.Before(t)) {
-			t = r.until
+		if until := w.runs[i].until; !until.IsZero() && (t.IsZero() || until.Before(t)) {
+			t = until
 		}
 	}
 	return t

@@ -25,6 +25,8 @@ type Acquisition struct {
 	next int64 // the offset after the batch of the last call of Acquire or Skip
 	full bool  // the member gets no further records
 
+	taken int // number of records that a Queue has given the member
+
 	inNewLot bool // the last records of Acquired have begun a lot
 
 	throttled lot   // the lot of the suspects
@@ -83,9 +85,7 @@ func (w *Window) Acquire(a *Acquisition, first, last int64) (more bool) {
 			if to = at + a.take(r.count, min(to, l.end)-at, l); to == at {
 				break
 			}
-			w.update(at, to, func(p *progress) {
-				p.state, p.count, p.member, p.until = acquired, r.count+1, a.Member, a.Now.Add(a.Config.Lock)
-			})
+			w.update(at, to, func(p *progress) { p.acquire(a) })
 			if continues := a.add(Acquired{at, to - 1, r.count + 1}, first); isNew {
 				w.addLot(l, continues && a.inNewLot)
 			}
@@ -98,6 +98,11 @@ func (w *Window) Acquire(a *Acquisition, first, last int64) (more bool) {
 	// batches of the log. So with records of later batches, the response would also have to contain this useless batch.
 	a.full = a.full || a.left <= 0 || end <= last || had && !got
 	return !a.full
+}
+
+func (p *progress) acquire(a *Acquisition) {
+	p.state, p.member, p.until = acquired, a.Member, a.Now.Add(a.Config.Lock)
+	p.count++
 }
 
 // Skip tells the Window that the group does not need a batch of the log, because its transaction was aborted.
@@ -118,10 +123,13 @@ func (w *Window) noRecords(a *Acquisition, first, last int64) {
 func (w *Window) archive(from, to int64) {
 	w.update(from, to, func(p *progress) {
 		if p.state == Available {
-			p.state, p.unsaved = Archived, true
+			*p = progress{state: Archived, count: p.count, unsaved: true}
 		}
 	})
 }
+
+// suspiciousCount is the number of failed deliveries after which a record is suspected of crashing its consumers.
+func (c *Config) suspiciousCount() int16 { return max(2, (c.MaxDeliveries+1)/2) }
 
 // take returns how many of the next n records the member gets. All n records are in one batch of the log and in the lot l, and were delivered
 // `count` times before.
@@ -131,7 +139,7 @@ func (w *Window) archive(from, to int64) {
 // the good records together with the broken one.
 func (a *Acquisition) take(count int16, n int64, l lot) int64 {
 	most := a.Config.MaxDeliveries
-	suspicious, isLast := max(2, (most+1)/2), count >= most-1 && most > 2
+	suspicious, isLast := a.Config.suspiciousCount(), count >= most-1 && most > 2
 	if a.suspects > 0 && (l != a.throttled || isLast) || a.suspects == 0 && count >= suspicious && len(a.Acquired) > 0 {
 		a.full = true
 		return 0

@@ -16,7 +16,8 @@
 //   - The member reports the offset as a gap, such as a transaction marker → Archived.
 //   - The member rejects it → Archiving if the group has a dead letter topic, otherwise Archived.
 //   - The member releases it or leaves, or the lock expires → Available. A record that has reached
-//     share.delivery.count.limit is treated as rejected instead.
+//     share.delivery.count.limit is treated as rejected instead. A release or an expired lock starts the group's retry
+//     backoff, if it has one.
 //   - The member renews the lock → still acquired, with a new lock timeout.
 //
 // Archiving: the record will not be redelivered, but its dead letter is not yet written (KIP-1191).
@@ -24,6 +25,8 @@
 //
 // Acknowledged (processed by a member) and Archived (discarded without being accepted) are terminal states. The Window
 // starts at the first record that is not in a terminal state.
+//
+// If the group has queue settings, a [Queue] decides which Available records can be acquired.
 //
 // # Invariants
 //

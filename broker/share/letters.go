@@ -11,8 +11,14 @@ type Letter struct {
 // writes their dead letters and then calls Bury. It must not call Letters before the result of the last call of Changes is stored.
 // Otherwise the next leader could deliver a record that already has a dead letter.
 func (w *Window) Letters(c *Config) (letters []Letter) {
+	if !w.hasLetters {
+		return nil
+	}
+	w.hasLetters = false
 	for i := range w.runs {
-		if r := &w.runs[i]; r.state == Archiving && !r.unsaved {
+		r := &w.runs[i]
+		w.hasLetters = w.hasLetters || r.state == Archiving
+		if r.state == Archiving && !r.unsaved {
 			// A new leader does not know `rejected`. So the number of deliveries has to tell the reason, as in Kafka.
 			letters = append(letters, Letter{w.first(i), r.end - 1, r.count, r.rejected || r.count < c.MaxDeliveries})
 		}

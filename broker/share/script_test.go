@@ -69,7 +69,7 @@ func (p *player) run(c *script.Command) {
 			fmt.Fprintln(p.out, "full")
 		}
 		for _, r := range a.Acquired {
-			fmt.Fprintf(p.out, "got %s x%d\n", span(r.First, r.Last), r.Count)
+			fmt.Fprintf(p.out, "got %s x%d\n", spanText(r.First, r.Last), r.Count)
 		}
 	case "ack":
 		first, last := offsets(c, c.Word(1))
@@ -94,7 +94,7 @@ func (p *player) run(c *script.Command) {
 		if changes, ok := p.w.Changes(0, nil); ok {
 			fmt.Fprintf(p.out, "start %d, %d complete", changes.Start, changes.Complete)
 			for _, b := range changes.Batches {
-				fmt.Fprintf(p.out, ", %s %s x%d", span(b.First, b.Last), stateNames[b.Delivery], b.Count)
+				fmt.Fprintf(p.out, ", %s %s x%d", spanText(b.First, b.Last), stateNames[b.Delivery], b.Count)
 			}
 			fmt.Fprintln(p.out)
 			p.stored.apply(changes)
@@ -106,7 +106,7 @@ func (p *player) run(c *script.Command) {
 			if l.Rejected {
 				reason = "rejected"
 			}
-			fmt.Fprintf(p.out, "letters for %s x%d, %s\n", span(l.First, l.Last), l.Count, reason)
+			fmt.Fprintf(p.out, "letters for %s x%d, %s\n", spanText(l.First, l.Last), l.Count, reason)
 		}
 		p.w.Bury(letters)
 	case "restart":
@@ -120,7 +120,7 @@ func (p *player) run(c *script.Command) {
 		if r.state == acquired {
 			name = r.member
 		}
-		fmt.Fprintf(p.out, " %s %s", span(p.w.first(i), r.end-1), name)
+		fmt.Fprintf(p.out, " %s %s", spanText(p.w.first(i), r.end-1), name)
 		if r.count > 0 {
 			fmt.Fprintf(p.out, " x%d", r.count)
 		}
@@ -152,7 +152,7 @@ func offsets(c *script.Command, text string) (first, last int64) {
 	return c.ParseNumber(from), c.ParseNumber(to)
 }
 
-func span(first, last int64) string {
+func spanText(first, last int64) string {
 	if first == last {
 		return strconv.FormatInt(first, 10)
 	}

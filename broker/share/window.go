@@ -2,6 +2,7 @@ package share
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -18,6 +19,27 @@ type Window struct {
 	runs  []run // sorted, without gaps; neighbouring runs have different progress, and the state of the first run is not final
 	lots  []lot // sorted
 	moved bool  // `start` is not stored yet, so the next call of Changes must report a change
+
+	queue  *Queue // nil unless the group has queue settings
+	saving bool   // Changes has returned a write, and Saved was not called since
+
+	// A queue can have thousands of runs. These summaries let an acknowledgement skip most of them.
+	complete   int64 // number of records in a final state
+	dirty      span  // contains all unsaved runs
+	hasLetters bool  // some records may be Archiving
+}
+
+// span is the range of offsets [first, end).
+type span struct{ first, end int64 }
+
+func (s span) len() int64 { return s.end - s.first }
+
+// union returns the smallest span that contains both.
+func (s span) union(other span) span {
+	if s.len() == 0 {
+		return other
+	}
+	return span{min(s.first, other.first), max(s.end, other.end)}
 }
 
 // run is a range of records with the same progress. It begins at the end of the previous run, or at the start of the Window.
@@ -32,7 +54,7 @@ type progress struct {
 	count   int16     // how often the record was delivered
 	unsaved bool      // the next call of Changes must return the state
 	member  string    // the member that has the record; "" if the state is not acquired
-	until   time.Time // the end of the member's lock
+	until   time.Time // the end of the member's lock, or of an Available record's retry backoff
 
 	rejected bool // a member has rejected the record. It is set only for Archiving records, and never stored
 }
@@ -60,6 +82,7 @@ func Load(s State) (*Window, error) {
 		w.grow(b.First)
 		w.runs = append(w.runs, run{b.Last + 1, progress{state: b.Delivery, count: b.Count}})
 		w.lots = append(w.lots, lot{max(b.First, s.Start), b.Last + 1})
+		w.summarize(len(w.runs) - 1)
 	}
 	w.tidy(0, len(w.runs))
 	w.moved = false
@@ -95,6 +118,45 @@ func (w *Window) find(offset int64) int {
 	return i
 }
 
+// spanOf returns the offsets of w.runs[i].
+func (w *Window) spanOf(i int) span { return span{w.first(i), w.runs[i].end} }
+
+// progressAt returns the progress of any record, also outside the Window.
+func (w *Window) progressAt(offset int64) progress {
+	if offset < w.start {
+		return progress{state: Archived}
+	}
+	if i := w.find(offset); i < len(w.runs) {
+		return w.runs[i].progress
+	}
+	return progress{state: Available}
+}
+
+// nextUnfinished returns the first offset at or after from whose state is not final.
+func (w *Window) nextUnfinished(from int64) int64 {
+	from = max(from, w.start)
+	for i := w.find(from); i < len(w.runs) && w.runs[i].state.final(); i++ {
+		from = w.runs[i].end
+	}
+	return from
+}
+
+// acquiredIn yields the offsets of the acquired records in [from, to).
+func (w *Window) acquiredIn(from, to int64) iter.Seq[int64] {
+	return func(yield func(int64) bool) {
+		for i := w.find(from); i < len(w.runs) && w.first(i) < to; i++ {
+			if w.runs[i].state != acquired {
+				continue
+			}
+			for offset := max(from, w.first(i)); offset < min(to, w.runs[i].end); offset++ {
+				if !yield(offset) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // grow adds Available records, until the offset `end` is the end of the Window.
 func (w *Window) grow(end int64) {
 	if w.end() < end {
@@ -124,9 +186,38 @@ func (w *Window) update(from, to int64, change func(*progress)) {
 	i := w.cut(from)
 	j := w.cut(to)
 	for k := i; k < j; k++ {
+		before := w.runs[k].progress
 		change(&w.runs[k].progress)
+		if w.runs[k].progress != before {
+			w.changed(k, &before)
+		}
 	}
 	w.tidy(i, j)
+}
+
+// changed must follow every change to the progress of w.runs[i], which was not final before.
+func (w *Window) changed(i int, before *progress) {
+	w.summarize(i)
+	if w.queue == nil {
+		return
+	}
+	after := &w.runs[i].progress
+	if after.state.final() {
+		after.state, after.count = Archived, FinishedCount
+	}
+	w.queue.changed(w.spanOf(i), before, after)
+}
+
+// summarize adds w.runs[i] to the summaries.
+func (w *Window) summarize(i int) {
+	r := &w.runs[i]
+	if r.state.final() {
+		w.complete += w.spanOf(i).len()
+	}
+	if r.unsaved {
+		w.dirty = w.dirty.union(w.spanOf(i))
+	}
+	w.hasLetters = w.hasLetters || r.state == Archiving
 }
 
 // tidy restores the invariants of `runs` after the runs [i, j) have changed.
@@ -149,65 +240,50 @@ func (w *Window) tidy(i, j int) {
 		done++
 	}
 	if done > 0 {
+		w.complete -= w.first(done) - w.start
 		w.start, w.moved = w.first(done), true
 		w.runs = slices.Delete(w.runs, 0, done)
 		w.dropLots()
 	}
 }
 
-// all calls the function `change` for the progress of all records. The function returns true if it has changed the progress. `all` reports
-// whether any record has changed.
-func (w *Window) all(change func(*progress) bool) (changed bool) {
+// all calls change for the progress of each run that matches. It reports whether any did.
+func (w *Window) all(matches func(*progress) bool, change func(*progress)) (found bool) {
+	first, last := 0, 0
 	for i := range w.runs {
-		if change(&w.runs[i].progress) {
-			changed = true
+		if !matches(&w.runs[i].progress) {
+			continue
 		}
+		if !found {
+			first, found = i, true
+		}
+		last = i
+		before := w.runs[i].progress
+		change(&w.runs[i].progress)
+		w.changed(i, &before)
 	}
-	if changed {
-		w.tidy(0, len(w.runs))
+	if found {
+		w.tidy(first, last+1)
 	}
-	return changed
+	return found
 }
 
 // MoveStart tells the Window that the log begins at the offset now. The group no longer needs older records.
 func (w *Window) MoveStart(offset int64) {
-	if offset <= w.start {
-		return
-	}
-	i := w.find(offset)
-	w.start, w.moved = offset, true
-	w.runs = slices.Delete(w.runs, 0, i)
-	w.dropLots()
-	w.tidy(0, 0)
+	w.update(w.start, offset, func(p *progress) {
+		if !p.state.final() {
+			*p = progress{state: Archived}
+		}
+	})
 }
 
-// Changes returns the difference between the stored state and the state of the Window. The second result is false if they are equal. The
-// next call returns only later changes. So the caller must store the result, or stop using the Window. Changes reuses the memory of buf.
-func (w *Window) Changes(epoch int32, buf []Batch) (Changes, bool) {
-	c := Changes{Epoch: epoch, Start: w.start, Batches: buf[:0]}
-	for i := range w.runs {
-		r, first := &w.runs[i], w.first(i)
-		if r.state.final() {
-			c.Complete += int32(r.end - first)
+// AvailableBefore returns the number of offsets below the given one that no member holds and that are not finished.
+func (w *Window) AvailableBefore(offset int64) int64 {
+	n := max(offset-w.end(), 0)
+	for i := 0; i < len(w.runs) && w.first(i) < offset; i++ {
+		if w.runs[i].state == Available {
+			n += min(w.runs[i].end, offset) - w.first(i)
 		}
-		if !r.unsaved {
-			continue
-		}
-		r.unsaved = false
-		b := Batch{First: first, Last: r.end - 1, Delivery: r.state, Count: r.count}
-		if r.state == acquired { // the stored state does not count a delivery that is not finished
-			b.Delivery, b.Count = Available, r.count-1
-		}
-		if n := len(c.Batches); n > 0 && c.Batches[n-1].Last+1 == first && c.Batches[n-1].Delivery == b.Delivery && c.Batches[n-1].Count == b.Count {
-			c.Batches[n-1].Last = b.Last
-			continue
-		}
-		c.Batches = append(c.Batches, b)
 	}
-	changed := w.moved || len(c.Batches) > 0
-	w.moved = false
-	if changed {
-		w.tidy(0, len(w.runs))
-	}
-	return c, changed
+	return n
 }

@@ -31,5 +31,8 @@ func (p *Partition) beginCheck() bool {
 	defer p.mu.Unlock()
 	p.checking = p.recheck && p.err == nil
 	p.recheck = false
+	if !p.checking && p.queue != nil {
+		p.wake() // a queue delivers nothing during a check
+	}
 	return p.checking
 }

@@ -12,6 +12,10 @@ type Counters struct {
 	Acknowledged [share.Renew + 1]atomic.Int64
 	// Buried is the number of records whose dead letters were written. Lost is the number of records whose dead letters could not be written.
 	Buried, Lost atomic.Int64
+	// DeletedRecords is the number of unfinished offsets that retention or DeleteRecords has removed from queues.
+	DeletedRecords atomic.Int64
+	// InvalidTimes is the number of records whose due time a queue has ignored.
+	InvalidTimes atomic.Int64
 }
 
 // tally has the number of acknowledged records for each type of acknowledgement.

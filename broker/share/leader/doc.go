@@ -22,8 +22,14 @@
 // and archives the records, and the next state write persists the result. Records that need dead letters in the
 // meantime wait in the Window, so there is no separate queue and share.partition.max.record.locks bounds the backlog.
 //
+// # Queues
+//
+// For a group with queue settings, a fetch first reads ahead in the log until the window is full, to learn keys and due
+// times, and then acquires the records that are ready. Decoded batches stay in a cache that all queues share. A fetch
+// that finds a full window and nothing ready does not touch the log.
+//
 // # Locks
 //
-// Lock order: Partition.reading, Partition.mu, Leader.mu. Only Partition.reading is held during log reads. No lock is
-// held during state writes.
+// Lock order: Partition.reading, Partition.mu, then Leader.mu or the cache's lock. Only Partition.reading is held during
+// log reads. No lock is held during state writes.
 package leader

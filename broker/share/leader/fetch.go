@@ -81,6 +81,9 @@ func (f *Fetch) read() bool {
 		return false
 	}
 	r, found, pending := f.Read, false, 0
+	if r.Config.Queue.Enabled() {
+		r.MaxBytes = min(r.MaxBytes, maxQueueResponseBytes)
+	}
 	for i := range f.Results {
 		o := &f.Results[i]
 		if o.Err != nil || r.MaxBytes <= 0 || r.MaxRecords <= 0 {
@@ -99,6 +102,9 @@ func (f *Fetch) read() bool {
 		if o.Slice.Len() > 0 {
 			found = true
 		}
+		if o.maxWait > 0 {
+			f.shortenWait(o.maxWait)
+		}
 		if o.pending {
 			pending++
 		}
@@ -109,6 +115,12 @@ func (f *Fetch) read() bool {
 		}
 	}
 	return found || failed == len(f.Results)
+}
+
+func (f *Fetch) shortenWait(limit time.Duration) {
+	if deadline := f.leader.Now().Add(limit); deadline.Before(f.Deadline) {
+		f.Deadline = deadline
+	}
 }
 
 // find finds the share partition for f.Results[i], or sets the error of this result. A leader that is cut off gives nobody records: perhaps a new
@@ -160,16 +172,21 @@ func (f *Fetch) Wait(ctx context.Context) {
 			unwatch(&watched[i])
 		}
 	}()
-	timer := time.NewTimer(f.Deadline.Sub(f.leader.Now()))
+	deadline := f.Deadline
+	timer := time.NewTimer(deadline.Sub(f.leader.Now()))
 	defer timer.Stop()
 	for !f.Try() {
+		if f.Deadline.Before(deadline) {
+			deadline = f.Deadline
+			timer.Reset(deadline.Sub(f.leader.Now()))
+		}
 		changed := false
 		for i := range f.Results {
 			if o := &f.Results[i]; o.partition != watched[i].partition {
 				unwatch(&watched[i])
 				if o.partition != nil {
 					o.replica.Register(w)
-					o.partition.Register(w)
+					o.partition.register(w, f.Member)
 				}
 				watched[i], changed = *o, true
 			}

@@ -4,11 +4,13 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"blumfeld/broker/replica"
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/deadletter"
+	"blumfeld/broker/share/internal/chunk"
 )
 
 // Options configures a Leader.
@@ -19,8 +21,10 @@ type Options struct {
 	// DeadLetters writes the dead letters of all groups that have share.Config.DeadLetters.
 	DeadLetters *deadletter.Writer
 	MaxSessions int // group.share.max.share.sessions
-	Now         func() time.Time
-	Logger      *slog.Logger
+	// QueueMemoryBytes limits the memory of all queues. Half is for their windows, and half for the record cache.
+	QueueMemoryBytes int64
+	Now              func() time.Time
+	Logger           *slog.Logger
 }
 
 // Config is the configuration of a share group.
@@ -45,6 +49,11 @@ type Leader struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup // the goroutines of all share partitions and sessions
 
+	firstLoad func() time.Time // when this Leader loaded its first share partition
+	cache     *chunk.Cache
+	decoders  chan struct{} // has an element for each batch that is being decoded
+	queued    atomic.Int64  // number of records in the windows of all queues
+
 	mu         sync.Mutex
 	closed     bool // no goroutine can start any more
 	partitions map[share.Key]*Partition
@@ -56,6 +65,9 @@ type Leader struct {
 // New returns a Leader without share partitions.
 func New(o Options) *Leader {
 	l := &Leader{Options: o, partitions: make(map[share.Key]*Partition), sessions: make(map[memberKey]*Session), members: make(map[string]int)}
+	l.firstLoad = sync.OnceValue(o.Now)
+	l.cache = chunk.NewCache(o.QueueMemoryBytes / 2)
+	l.decoders = make(chan struct{}, maxDecoders)
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
 }
@@ -92,7 +104,7 @@ func (l *Leader) Partition(group string, topic replica.TopicID, r *replica.Parti
 		return p, true
 	}
 	old := p
-	p = &Partition{leader: l, key: key, replica: r, epoch: epoch, waiters: make(map[*replica.Waiter]struct{})}
+	p = &Partition{leader: l, key: key, replica: r, epoch: epoch, waiters: make(map[*replica.Waiter]string)}
 	p.ctx, p.cancel = context.WithCancel(l.ctx)
 	l.partitions[key] = p
 	l.mu.Unlock()

@@ -32,11 +32,12 @@ type Partition struct {
 	mu         sync.Mutex
 	window     *share.Window // nil until the state is loaded
 	stateEpoch int32
-	err        error // why the share partition has ended
-	full       bool  // a member got nothing because the Window was full
-	waiters    map[*replica.Waiter]struct{}
-	alarm      *time.Timer // calls `expire`; nil if no lock was ever given
-	alarmAt    time.Time   // when `alarm` rings; zero if it is not set
+	err        error                      // why the share partition has ended
+	full       bool                       // a member got nothing because the Window was full
+	queue      *queueState                // nil unless the group has queue settings; replaced only while `reading` is held too
+	waiters    map[*replica.Waiter]string // the waiting members
+	alarm      *time.Timer                // calls `expire`; nil if it was never needed
+	alarmAt    time.Time                  // when `alarm` rings; zero if it is not set
 
 	saving  bool          // a goroutine, or the handler of a request, writes changes
 	next    *Save         // the next write; nil if there are no changes
@@ -78,9 +79,10 @@ func (p *Partition) load() {
 	if err == nil {
 		state, err = p.rewind(state)
 	}
+	c := p.leader.Config(p.key.Group)
 	chosen := err == nil && state.Start < 0
 	if chosen {
-		state.Start, err = p.firstOffset(p.leader.Config(p.key.Group).Reset)
+		state.Start, err = p.firstOffset(c.Reset)
 	}
 	var w *share.Window
 	if err == nil {
@@ -102,8 +104,28 @@ func (p *Partition) load() {
 		w.SaveStart()
 		p.save()
 	}
+	p.restartBackoffs(&c.Config, state)
 	p.startDeadLetterWrite() // the previous leader may have left some unwritten
 	p.wake()
+}
+
+// restartBackoffs starts the retry backoffs of a loaded state again. The caller holds mu.
+//
+// A share partition stays loaded until its backoffs have ended. So if this leader has written the state, they must not
+// start again, or a worker that connects briefly from time to time would never get a retry. They then count from this
+// process's first load, in case the broker has restarted.
+func (p *Partition) restartBackoffs(c *share.Config, state share.State) {
+	since := p.leader.firstLoad()
+	now := p.leader.Now()
+	if writtenInThisEpoch := state.BeforeEpoch > p.epoch; !writtenInThisEpoch {
+		since = now
+	}
+	if p.window.RestartBackoffs(c, since) {
+		p.window.Expire(c, now)
+		p.window.SaveStart()
+		p.save()
+		p.armAt(p.window.WakeAt())
+	}
 }
 
 // storeError returns the error that a member gets if the store, or the replica, refuses an operation. The operation is "read" or "write". The text is
@@ -149,17 +171,20 @@ func (p *Partition) endLocked(err error) {
 		if p.alarm != nil {
 			p.alarm.Stop()
 		}
+		p.queue.close()
 	}
 	p.cancel()
 	p.leader.forget(p)
 	p.wake()
 }
 
-// endIfIdle ends the share partition if its group has no sessions and no locks, all changes are saved, and all dead letters are written. A
+// endIfIdle ends the share partition if its group has no sessions, locks or backoffs, all changes are saved, and all dead letters are written. A
 // member that comes at this moment gets a new share partition. The caller holds mu.
 func (p *Partition) endIfIdle() {
-	locked := p.window != nil && !p.window.WakeAt().IsZero()
-	if p.err == nil && !locked && !p.saving && !p.writingLetters && !p.leader.hasSessions(p.key.Group) {
+	if p.err != nil || p.saving || p.writingLetters || p.leader.hasSessions(p.key.Group) {
+		return
+	}
+	if p.window == nil || p.window.WakeAt().IsZero() {
 		p.endLocked(errReplaced)
 	}
 }
@@ -203,6 +228,9 @@ func (p *Partition) apply(member string, acks []share.Acknowledgement, c *share.
 	p.offer(c)
 	s, first = p.join()
 	s.acks.add(acks)
+	if c.Queue.Backoff > 0 && s.acks[share.Release] > 0 {
+		p.armAt(now.Add(c.Queue.Backoff)) // no backoff ends earlier
+	}
 	if first && p.crowded {
 		first = !p.leader.run(p.write) // until this goroutine runs, other members can join the write
 	}
@@ -217,51 +245,28 @@ func (p *Partition) leave(member string) {
 	if p.err != nil {
 		return
 	}
+	p.queue.removeMember(member)
 	if p.window != nil && p.window.Leave(member, &c.Config) {
 		p.changed(&c.Config)
 	}
 	p.endIfIdle()
 }
 
-// expire releases the records whose locks have ended. The alarm calls it.
-func (p *Partition) expire() {
-	c := p.leader.Config(p.key.Group)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.alarmAt = time.Time{}
-	if p.err != nil {
-		return
-	}
-	if p.window.Expire(&c.Config, p.leader.Now()) {
-		p.changed(&c.Config)
-	}
-	p.arm()
-}
-
-// arm makes sure that `expire` runs when the next lock ends. The caller holds mu.
-func (p *Partition) arm() {
-	at := p.window.WakeAt()
-	if at.IsZero() || !p.alarmAt.IsZero() && !at.Before(p.alarmAt) {
-		return
-	}
-	p.alarmAt = at
-	wait := at.Sub(p.leader.Now())
-	if p.alarm == nil {
-		p.alarm = time.AfterFunc(wait, func() { p.leader.run(p.expire) })
-		return
-	}
-	p.alarm.Reset(wait)
-}
-
 // changed saves the changes of the Window, and wakes the members that can get records now. The caller holds mu.
 func (p *Partition) changed(c *share.Config) {
 	p.offer(c)
-	p.save()
+	if p.window.Unsaved() {
+		p.save()
+	}
 }
 
 // offer wakes the members that can get records now. The caller holds mu.
 func (p *Partition) offer(c *share.Config) {
 	if len(p.waiters) == 0 {
+		return
+	}
+	if p.queue != nil {
+		p.offerQueue()
 		return
 	}
 	if released, room := p.window.Offers(c); released || room && p.full {
@@ -348,12 +353,25 @@ func (p *Partition) endSave(s *Save) {
 	if s.writing != nil {
 		if err = storeError("write", s.writing.Wait(p.leader.ctx)); err != nil {
 			p.end(err)
+		} else {
+			p.saved()
 		}
 	}
 	if err == nil {
 		p.leader.countAcknowledged(&s.acks)
 	}
 	s.finish(err)
+}
+
+// saved tells the Window that its last changes are stored, which can free keys and room in a queue.
+func (p *Partition) saved() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.window.Saved()
+	if p.queue != nil && p.err == nil {
+		p.queue.account()
+		p.offerQueue()
+	}
 }
 
 func (s *Save) finish(err error) {
@@ -363,10 +381,12 @@ func (s *Save) finish(err error) {
 
 // Register makes w ready when a member can perhaps get records of the share partition. The caller also registers w with the replica, which
 // makes it ready for new records.
-func (p *Partition) Register(w *replica.Waiter) {
+func (p *Partition) Register(w *replica.Waiter) { p.register(w, "") }
+
+func (p *Partition) register(w *replica.Waiter, member string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.waiters[w] = struct{}{}
+	p.waiters[w] = member
 }
 
 // Unregister removes w.

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -32,7 +34,8 @@ type Records struct {
 	Slice    replica.Slice
 	Acquired []share.Acquired
 
-	pending bool // see replica.FetchResult
+	pending bool          // see replica.FetchResult
+	maxWait time.Duration // if not 0, the fetch must not wait for longer; see queue.MaxWait
 }
 
 // Read gives records to a member. The result is empty if there are no records now, or if the state of the share partition is still being
@@ -42,6 +45,9 @@ func (p *Partition) Read(r Read) (Records, error) {
 	p.reading.Lock()
 	defer p.reading.Unlock()
 	a := &share.Acquisition{Member: r.Member, Now: p.leader.Now(), Config: &r.Config.Config, MaxRecords: r.MaxRecords, Exact: r.Exact, BatchSize: r.BatchSize}
+	if q := p.configure(); q != nil {
+		return p.readQueue(q, a, r)
+	}
 	for {
 		from, ok, err := p.begin(a)
 		if err != nil || !ok {
@@ -67,20 +73,29 @@ func (p *Partition) Read(r Read) (Records, error) {
 			return Records{}, err
 		}
 		if len(a.Acquired) > 0 {
-			var records int64
-			for _, run := range a.Acquired {
-				records += run.Last - run.First + 1
-			}
-			p.replica.Traffic().Sent(got.Slice.Len(), records)
-			return Records{Slice: got.Slice, Acquired: a.Acquired}, nil
+			return p.sent(got.Slice, a), nil
 		}
 		// These batches have only records that the group does not need, for example the records of an aborted transaction. Read the next ones.
 		got.Slice.Release()
 	}
 }
 
-// Available returns how many bytes of the log a member could read now. It is 0 if no member can get a record.
+// sent counts the result of an acquisition as traffic, and returns it.
+func (p *Partition) sent(s replica.Slice, a *share.Acquisition) Records {
+	var records int64
+	for _, run := range a.Acquired {
+		records += run.Last - run.First + 1
+	}
+	p.replica.Traffic().Sent(s.Len(), records)
+	return Records{Slice: s, Acquired: a.Acquired}
+}
+
+// Available returns how many bytes of the log a member could read now. It is 0 if no member can get a record. For a
+// queue it satisfies any MinBytes, because more records may become ready only after the ready ones are processed.
 func (p *Partition) Available(c *Config) int {
+	if c.Queue.Enabled() {
+		return math.MaxInt32
+	}
 	a := &share.Acquisition{Config: &c.Config, MaxRecords: 1}
 	from, ok, err := p.begin(a)
 	if err != nil || !ok {
@@ -139,7 +154,7 @@ func (p *Partition) acquire(a *share.Acquisition, s *replica.Slice) error {
 		if total(a.Acquired) > before {
 			if from < 0 {
 				from = at
-				p.arm()
+				p.armAt(a.Now.Add(a.Config.Lock))
 			}
 			to = h.pos
 		}

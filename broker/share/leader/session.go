@@ -165,6 +165,11 @@ func (s *Session) EndLocks(topic replica.TopicID, partition int32, acks []share.
 // Deviation: in Kafka, the epoch of the request decides which partition is the first. But acknowledgements increase the epoch too. If a member
 // sends one acknowledgement after each fetch, all its fetches have even epochs. With two partitions, Kafka then always begins with the same one.
 func (s *Session) Update(add, forget []Wanted) ([]Wanted, error) {
+	for _, w := range forget {
+		if p := s.find(w.Topic, w.Partition); p != nil {
+			p.forgottenBy(s.member)
+		}
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := s.partitions

@@ -69,9 +69,10 @@ func New(o Options) *Service {
 			Now:    o.Now,
 			Pause:  time.Second, // as in Kafka
 		}),
-		MaxSessions: config.GroupShareMaxShareSessions.Of(v),
-		Now:         o.Now,
-		Logger:      o.Logger,
+		MaxSessions:      config.GroupShareMaxShareSessions.Of(v),
+		QueueMemoryBytes: config.ShareQueueMemoryBytes.Of(v),
+		Now:              o.Now,
+		Logger:           o.Logger,
 	})
 	return s
 }

@@ -1,0 +1,47 @@
+package leader
+
+import "time"
+
+// alarmInterval is the shortest time between two alarms of a share partition. Each alarm visits the whole Window, and a
+// queue can have thousands of backoffs and due times.
+const alarmInterval = 2 * time.Millisecond
+
+// expire ends the locks and backoffs that have run out, and offers the records that are due. The alarm calls it.
+func (p *Partition) expire() {
+	c := p.leader.Config(p.key.Group)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.alarmAt = time.Time{}
+	if p.err != nil {
+		return
+	}
+	now := p.leader.Now()
+	p.window.Expire(&c.Config, now)
+	if p.queue != nil {
+		p.queue.Advance(now)
+	}
+	p.changed(&c.Config)
+	earliest := now.Add(alarmInterval)
+	for _, at := range []time.Time{p.window.WakeAt(), p.queue.nextDue(now)} {
+		if !at.IsZero() && at.Before(earliest) {
+			at = earliest
+		}
+		p.armAt(at)
+	}
+	p.endIfIdle()
+}
+
+// armAt makes sure that expire runs no later than at, unless that is the zero time. The caller holds mu.
+func (p *Partition) armAt(at time.Time) {
+	armedEarlier := !p.alarmAt.IsZero() && !at.Before(p.alarmAt)
+	if at.IsZero() || armedEarlier {
+		return
+	}
+	p.alarmAt = at
+	wait := at.Sub(p.leader.Now())
+	if p.alarm == nil {
+		p.alarm = time.AfterFunc(wait, func() { p.leader.run(p.expire) })
+		return
+	}
+	p.alarm.Reset(wait)
+}
