@@ -3,10 +3,12 @@ package records
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"blumfeld/cli/call"
+	"blumfeld/cli/internal/topicread"
 )
 
 // Commands returns produce, consume and search. `password` gets the value of --password-file, and returns the password of the console
@@ -25,9 +27,14 @@ func Reach(ctx context.Context, c *call.Call) error {
 	return client.Ping(ctx)
 }
 
+// Retry calls f until it succeeds, until a broker refuses for good, or until the timeout.
+func Retry(ctx context.Context, timeout time.Duration, f func(context.Context) error) error {
+	return topicread.Retry(ctx, timeout, f)
+}
+
 // explain adds the exit code and the remedy to the errors of a command that reads.
 func explain(err error) error {
-	if errors.Is(err, errNoTopic) || errors.Is(err, errNoPartition) {
+	if errors.Is(err, topicread.ErrNoTopic) || errors.Is(err, topicread.ErrNoPartition) {
 		return call.Errorf(call.NotFound, "%w", err).Try("See blumfeld topic list.")
 	}
 	return err

@@ -16,6 +16,7 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/cli/call"
+	"blumfeld/cli/internal/topicread"
 	"blumfeld/internal/kafka/listoffsets"
 	"blumfeld/internal/lib/backoff"
 	"blumfeld/internal/lib/oserr"
@@ -61,7 +62,7 @@ var errAbandoned = errors.New("the output is closed")
 // consumption is the state of Consumer.Run.
 type consumption struct {
 	Consumer
-	topics  map[string]*topic
+	topics  map[string]*topicread.Topic
 	asker   *kgo.Client
 	client  *kgo.Client     // fetches, and is the member of the group
 	starts  map[source]span // does not change once the client of a group exists
@@ -84,9 +85,9 @@ func (c Consumer) Run(ctx context.Context) (printed int64, err error) {
 		return 0, err
 	}
 	defer client.Close()
-	s := &consumption{Consumer: c, asker: client, topics: make(map[string]*topic), starts: make(map[source]span)}
+	s := &consumption{Consumer: c, asker: client, topics: make(map[string]*topicread.Topic), starts: make(map[source]span)}
 	for _, name := range c.names() {
-		s.topics[name] = &topic{client: client, timeout: c.Call.Timeout, name: name, committed: !c.Uncommitted}
+		s.topics[name] = &topicread.Topic{Client: client, Timeout: c.Call.Timeout, Name: name, Committed: !c.Uncommitted}
 	}
 	if err = s.prepare(ctx); err == nil && !s.done() {
 		err = s.consume(ctx)
@@ -125,7 +126,7 @@ func (s *consumption) prepare(ctx context.Context) (err error) {
 		if err := s.awaitTopic(ctx, t); err != nil {
 			return err
 		}
-		partitions, err := t.selected(s.Partitions)
+		partitions, err := t.Selected(s.Partitions)
 		if err != nil {
 			return err
 		}
@@ -149,26 +150,26 @@ func (s *consumption) prepare(ctx context.Context) (err error) {
 
 // awaitTopic waits for a missing topic, unless the consumer is to stop at its end, or other topics would wait too. People often start
 // the consumer before the producer.
-func (s *consumption) awaitTopic(ctx context.Context, t *topic) error {
-	err := t.open(ctx, s.Create)
-	if s.ToEnd || len(s.others) > 0 || !errors.Is(err, errNoTopic) {
+func (s *consumption) awaitTopic(ctx context.Context, t *topicread.Topic) error {
+	err := t.Open(ctx, s.Create)
+	if s.ToEnd || len(s.others) > 0 || !errors.Is(err, topicread.ErrNoTopic) {
 		return err
 	}
 	s.Call.Notef("Topic %q does not exist. Waiting for it to be created.\n", s.Topic)
 	if s.Start.End || s.Start.Last > 0 {
 		s.Start = Start{} // all its records will be new
 	}
-	for errors.Is(err, errNoTopic) {
+	for errors.Is(err, topicread.ErrNoTopic) {
 		if !backoff.Sleep(ctx, quiet) {
 			return ctx.Err()
 		}
-		err = t.open(ctx, s.Create)
+		err = t.Open(ctx, s.Create)
 	}
 	return err
 }
 
 func (s *consumption) consume(ctx context.Context) (err error) {
-	_, isolation := s.topics[s.Topic].isolation()
+	_, isolation := s.topics[s.Topic].Isolation()
 	options := []kgo.Opt{
 		kgo.FetchIsolationLevel(isolation),
 		kgo.KeepControlRecords(),                 // a log often ends with the marker of a transaction
@@ -329,7 +330,7 @@ func (s *consumption) skipGaps(ctx context.Context) error {
 	}
 	for p, at := range s.unread {
 		next := at.end
-		err := s.topics[p.topic].read(ctx, p.partition, at.next, at.end, func(r *kgo.Record) bool {
+		err := s.topics[p.topic].Read(ctx, p.partition, at.next, at.end, func(r *kgo.Record) bool {
 			next = r.Offset
 			return false
 		})
@@ -348,10 +349,10 @@ func (s *consumption) addPartitions(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	for name, t := range s.topics {
-		if t.load(ctx, false) != nil {
+		if t.Load(ctx, false) != nil {
 			continue // until the next check
 		}
-		for p := range t.leaders {
+		for p := range t.Leaders {
 			if _, known := s.starts[source{name, p}]; !known {
 				s.starts[source{name, p}] = span{}
 				s.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{name: {p: kgo.NewOffset().AtStart()}})
@@ -361,21 +362,21 @@ func (s *consumption) addPartitions(ctx context.Context) {
 }
 
 // warnOfOpenTransactions says so if the consumer has stopped before the end of a log: a copy of the topic would be incomplete.
-func (s *consumption) warnOfOpenTransactions(ctx context.Context, t *topic) {
-	partitions, err := t.selected(s.Partitions)
+func (s *consumption) warnOfOpenTransactions(ctx context.Context, t *topicread.Topic) {
+	partitions, err := t.Selected(s.Partitions)
 	if s.Uncommitted || err != nil {
 		return
 	}
 	all := *t
-	all.committed = false
-	ends, err := all.offsets(ctx, partitions, listoffsets.Latest)
+	all.Committed = false
+	ends, err := all.Offsets(ctx, partitions, listoffsets.Latest)
 	if err != nil {
 		return
 	}
-	stable, err := t.offsets(ctx, partitions, listoffsets.Latest)
+	stable, err := t.Offsets(ctx, partitions, listoffsets.Latest)
 	for _, p := range partitions {
-		if err == nil && stable[p] < ends[p] && stable[p] == s.starts[source{t.name, p}].end {
-			s.Call.Notef("An open transaction blocks partition %d at offset %d. Use --uncommitted to read the rest of %s.\n", p, stable[p], t.name)
+		if err == nil && stable[p] < ends[p] && stable[p] == s.starts[source{t.Name, p}].end {
+			s.Call.Notef("An open transaction blocks partition %d at offset %d. Use --uncommitted to read the rest of %s.\n", p, stable[p], t.Name)
 		}
 	}
 }

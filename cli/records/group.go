@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"blumfeld/cli/internal/topicread"
 )
 
 func (s *consumption) groupOptions() []kgo.Opt {
@@ -90,5 +92,5 @@ func (s *consumption) commit(ctx context.Context) error {
 
 // isTransient reports whether a member can join its group again after this error.
 func isTransient(err error) bool {
-	return !isFinal(err) || errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.IllegalGeneration)
+	return !topicread.IsFinal(err) || errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.IllegalGeneration)
 }

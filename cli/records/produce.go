@@ -16,6 +16,7 @@ import (
 
 	"blumfeld/admin/jsonl"
 	"blumfeld/cli/call"
+	"blumfeld/cli/internal/topicread"
 	"blumfeld/cli/schemas"
 	"blumfeld/cli/terminal"
 	"blumfeld/internal/lib/system"
@@ -109,9 +110,9 @@ func produce(ctx context.Context, p Producer) error {
 // explainWrite adds the exit code and the remedy to the errors that do not depend on the kind of input.
 func explainWrite(err error, topic string) error {
 	switch {
-	case errors.Is(err, errNoTopic):
+	case errors.Is(err, topicread.ErrNoTopic):
 		return call.Errorf(call.NotFound, "%w", err).Try("Automatic topic creation is disabled. Run blumfeld topic create %s.", topic)
-	case errors.Is(err, errNoPartition):
+	case errors.Is(err, topicread.ErrNoPartition):
 		return call.Errorf(call.NotFound, "%w", err).Try("Run blumfeld topic add-partitions, or partition by key with --partition auto.")
 	case errors.Is(err, errTooLarge), errors.Is(err, kerr.MessageTooLarge):
 		return call.Errorf(call.Failed, "%w", err).Try("Raise max.message.bytes with blumfeld topic alter.")

@@ -18,8 +18,8 @@ import (
 	"golang.org/x/text/transform"
 
 	"blumfeld/cli/call"
+	"blumfeld/cli/internal/topicread"
 	"blumfeld/cli/terminal"
-	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/lib/system"
 )
 
@@ -51,7 +51,7 @@ type Producer struct {
 type production struct {
 	Producer
 	unit  string // what the numbers of the records count
-	topic *topic
+	topic *topicread.Topic
 	limit atomic.Int32 // the topic's max.message.bytes
 	sent  chan sent
 }
@@ -84,7 +84,7 @@ func (p Producer) run(ctx context.Context, unit string, sendAll func(*production
 		return 0, err
 	}
 	defer client.Close()
-	s.topic = &topic{client: client, timeout: p.Call.Timeout, name: p.Topic}
+	s.topic = &topicread.Topic{Client: client, Timeout: p.Call.Timeout, Name: p.Topic}
 
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
@@ -184,7 +184,7 @@ func (s *production) send(ctx context.Context, number int64, r *kgo.Record) erro
 		return err
 	}
 	if r.Partition != AnyPartition {
-		if err := s.topic.check(r.Partition); err != nil {
+		if err := s.topic.Check(r.Partition); err != nil {
 			return err
 		}
 	}
@@ -197,29 +197,28 @@ func (s *production) send(ctx context.Context, number int64, r *kgo.Record) erro
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	s.topic.client.Produce(context.WithoutCancel(ctx), r, func(_ *kgo.Record, err error) { result <- err })
+	s.topic.Client.Produce(context.WithoutCancel(ctx), r, func(_ *kgo.Record, err error) { result <- err })
 	return nil
 }
 
 // openTopic finds or creates the topic once, and learns how large a batch may be.
 func (s *production) openTopic(ctx context.Context) error {
-	if s.topic.leaders != nil {
+	if s.topic.Leaders != nil {
 		return nil
 	}
-	if err := s.topic.open(ctx, true); err != nil {
+	if err := s.topic.Open(ctx, true); err != nil {
 		return err
 	}
-	if s.topic.isNew && s.notesNewTopic {
-		s.Call.Notef("Created topic %s with %s.\n", s.Topic, terminal.Count(len(s.topic.leaders), "partition"))
+	if s.topic.IsNew && s.notesNewTopic {
+		s.Call.Notef("Created topic %s with %s.\n", s.Topic, terminal.Count(len(s.topic.Leaders), "partition"))
 	}
-	if leader := s.topic.leaders[0]; s.refusesMirror && !s.topic.isNew && leader >= 0 {
-		if name := rpc.MirrorOf(ctx, s.topic.client.Broker(int(leader)).Request, s.Topic); name != "" {
-			return call.Errorf(call.Failed, "topic %s is read-only because it belongs to mirror %s", s.Topic, name).
-				Try("Produce to the source cluster, or stop mirroring with blumfeld mirror promote %s %s.", name, s.Topic)
+	if s.refusesMirror && !s.topic.IsNew {
+		if err := s.topic.CheckNotMirrored(ctx); err != nil {
+			return err
 		}
 	}
 	err := Retry(ctx, s.Call.Timeout, func(ctx context.Context) error {
-		all, err := kadm.NewClient(s.topic.client).DescribeTopicConfigs(ctx, s.Topic)
+		all, err := kadm.NewClient(s.topic.Client).DescribeTopicConfigs(ctx, s.Topic)
 		if err != nil {
 			return err
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"blumfeld/cli/call"
+	"blumfeld/cli/internal/topicread"
 	"blumfeld/cli/schemas"
 	"blumfeld/cli/terminal"
 )
@@ -26,7 +27,7 @@ const maxResults = 1000
 // search is one call of the command.
 type search struct {
 	*call.Call
-	topic    *topic
+	topic    *topicread.Topic
 	decoder  *schemas.Decoder
 	password func() (string, error)
 }
@@ -75,13 +76,13 @@ func searchCommand(c *call.Call, password func(file string) (string, error)) *co
 		if err != nil {
 			return err
 		}
-		s := search{c, &topic{client: client, timeout: c.Timeout, name: args[0]}, &decoder, func() (string, error) { return password(passwordFile) }}
+		s := search{c, &topicread.Topic{Client: client, Timeout: c.Timeout, Name: args[0]}, &decoder, func() (string, error) { return password(passwordFile) }}
 		if err = client.Ping(ctx); err == nil {
-			err = s.topic.open(ctx, false)
+			err = s.topic.Open(ctx, false)
 		}
 		if err == nil && flags.Changed("partition") {
 			query.Set("partition", fmt.Sprint(partition))
-			err = s.topic.check(partition)
+			err = s.topic.Check(partition)
 		}
 		if err != nil {
 			return explain(err)
@@ -138,7 +139,7 @@ func (s search) fetch(ctx context.Context, places []place) (records []*kgo.Recor
 		if at.Partition == read.Partition && at.Offset < read.Offset {
 			continue
 		}
-		fetched, next, err := s.topic.fetch(ctx, at.Partition, at.Offset)
+		fetched, next, err := s.topic.Fetch(ctx, at.Partition, at.Offset)
 		if err != nil {
 			return nil, err
 		}

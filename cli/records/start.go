@@ -8,6 +8,7 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/cli/call"
+	"blumfeld/cli/internal/topicread"
 	"blumfeld/internal/kafka/listoffsets"
 )
 
@@ -44,23 +45,23 @@ func parseEnd(text string, start Start, now time.Time) (admin.Point, error) {
 type span struct{ next, end int64 }
 
 // spans returns for each partition the offsets from the start to `until`, or to the present end of the log if that comes first.
-func (s Start) spans(ctx context.Context, t *topic, partitions []int32, until admin.Point) (map[int32]span, error) {
-	firsts, err := t.offsets(ctx, partitions, listoffsets.Earliest)
+func (s Start) spans(ctx context.Context, t *topicread.Topic, partitions []int32, until admin.Point) (map[int32]span, error) {
+	firsts, err := t.Offsets(ctx, partitions, listoffsets.Earliest)
 	if err != nil {
 		return nil, err
 	}
-	ends, err := t.offsets(ctx, partitions, listoffsets.Latest)
+	ends, err := t.Offsets(ctx, partitions, listoffsets.Latest)
 	if err != nil {
 		return nil, err
 	}
 	if !s.Time.IsZero() {
-		if firsts, err = t.offsets(ctx, partitions, max(s.Time.UnixMilli(), 0)); err != nil {
+		if firsts, err = t.Offsets(ctx, partitions, max(s.Time.UnixMilli(), 0)); err != nil {
 			return nil, err
 		}
 	}
 	var later map[int32]int64
 	if !until.Time.IsZero() {
-		if later, err = t.offsets(ctx, partitions, max(until.Time.UnixMilli(), 0)); err != nil {
+		if later, err = t.Offsets(ctx, partitions, max(until.Time.UnixMilli(), 0)); err != nil {
 			return nil, err
 		}
 	}
@@ -89,9 +90,9 @@ func (s Start) spans(ctx context.Context, t *topic, partitions []int32, until ad
 
 // firstSince returns the offset of the first record that is not older than a time, or the end. The broker's answer is only where to begin:
 // it can be an aborted record, or the marker of a transaction with older records.
-func firstSince(ctx context.Context, t *topic, partition int32, s span, since time.Time) (int64, error) {
+func firstSince(ctx context.Context, t *topicread.Topic, partition int32, s span, since time.Time) (int64, error) {
 	found := s.end
-	err := t.read(ctx, partition, s.next, s.end, func(r *kgo.Record) bool {
+	err := t.Read(ctx, partition, s.next, s.end, func(r *kgo.Record) bool {
 		if r.Timestamp.UnixMilli() >= since.UnixMilli() {
 			found = r.Offset
 		}
@@ -102,12 +103,12 @@ func firstSince(ctx context.Context, t *topic, partition int32, s span, since ti
 
 // startOfLast returns the offset of the first of the last n records. That is end-n only if every offset has a record, which is not so
 // with transactions or after compaction. So it reads backwards, in steps that double.
-func startOfLast(ctx context.Context, t *topic, partition int32, s span, n int64) (int64, error) {
+func startOfLast(ctx context.Context, t *topicread.Topic, partition int32, s span, n int64) (int64, error) {
 	const maxStep = 1 << 20 // bounds the memory
 	for step := min(n, maxStep); n < s.end-s.next; step = min(2*step, maxStep) {
 		from := max(s.end-step, s.next)
 		var offsets []int64
-		err := t.read(ctx, partition, from, s.end, func(r *kgo.Record) bool {
+		err := t.Read(ctx, partition, from, s.end, func(r *kgo.Record) bool {
 			offsets = append(offsets, r.Offset)
 			return true
 		})

@@ -139,7 +139,7 @@ func (s *strayCommand) write(ctx context.Context) error {
 			if err := to.openTopic(ctx); err != nil {
 				return err
 			}
-			if r.Topic = s.to; s.partition != "" || len(to.topic.leaders) == 1 {
+			if r.Topic = s.to; s.partition != "" || len(to.topic.Leaders) == 1 {
 				r.Partition = partition
 			}
 			if err := to.send(ctx, r.Offset, r); err != nil {
