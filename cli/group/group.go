@@ -1,5 +1,5 @@
 // Package group implements `blumfeld group` for classic, consumer, share and streams groups. It owns the flags, plans
-// and output, and does not contain Kafka requests (see package admin).
+// and output, and does not contain Kafka requests (see packages admin and redrive).
 package group
 
 import (
@@ -13,7 +13,8 @@ import (
 // Command returns the command `group`.
 func Command(c *call.Call) *cobra.Command {
 	return call.Family("group", "List, describe, reset and delete consumer groups",
-		listCommand(c), describeCommand(c), resetCommand(c), deleteCommand(c), deleteOffsetsCommand(c))
+		listCommand(c), describeCommand(c), resetCommand(c), deleteCommand(c), deleteOffsetsCommand(c),
+		deadLettersCommand(c), redriveCommand(c))
 }
 
 // refuseActive spares the user a question whose answer the coordinator would refuse.
