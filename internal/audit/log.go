@@ -171,9 +171,9 @@ func (l *Log) awaitFlush() {
 	if !l.writingSince.IsZero() {
 		wait -= time.Since(l.writingSince)
 	}
-	hopeless := l.closed || l.changes.err != nil
+	unwritable := l.closed || l.changes.err != nil
 	l.mu.Unlock()
-	if hopeless {
+	if unwritable {
 		return
 	}
 

@@ -16,8 +16,8 @@ import (
 	"blumfeld/internal/lib/backoff"
 )
 
-// patience is how long failed attempts are considered normal, because other brokers may still be starting.
-const patience = 10 * time.Second
+// startupTimeout is how long failed attempts are considered normal, because other brokers may still be starting.
+const startupTimeout = 10 * time.Second
 
 // Initializer creates what a cluster file declares and the cluster lacks.
 //
@@ -62,7 +62,7 @@ func (i *Initializer) Prepare(ctx context.Context) error {
 			i.pending.Store(&err)
 			return nil
 		}
-		if rejected || time.Since(start) >= patience || !pauses.Wait(ctx) {
+		if rejected || time.Since(start) >= startupTimeout || !pauses.Wait(ctx) {
 			return err
 		}
 	}
@@ -87,7 +87,7 @@ func (i *Initializer) Finish(ctx context.Context) (stop func(), err error) {
 	stop = background.Go(func(ctx context.Context) { i.retry(ctx, release) })
 	var deadline <-chan time.Time
 	if i.Restarted {
-		deadline = time.After(patience)
+		deadline = time.After(startupTimeout)
 	}
 	select {
 	case <-released:
@@ -120,7 +120,7 @@ func (i *Initializer) retry(ctx context.Context, release func()) {
 		}
 
 		rejected := reconcile.IsPermanent(err)
-		overdue := rejected || time.Since(start) >= patience
+		overdue := rejected || time.Since(start) >= startupTimeout
 		if overdue && !warned {
 			warned = true
 			pauses.Max = 15 * time.Second

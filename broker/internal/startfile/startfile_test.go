@@ -27,8 +27,8 @@ func TestReadinessWhileAnAttemptHangs(t *testing.T) {
 		start := time.Now()
 		stop, err := i.Finish(t.Context())
 		defer stop()
-		if waited := time.Since(start); err != nil || waited != patience {
-			t.Errorf("Finish returns %v after %v, want nil after %v", err, waited, patience)
+		if waited := time.Since(start); err != nil || waited != startupTimeout {
+			t.Errorf("Finish returns %v after %v, want nil after %v", err, waited, startupTimeout)
 		}
 	})
 }
@@ -90,7 +90,7 @@ func TestReadinessWhileAttemptsFail(t *testing.T) {
 						t.Errorf("check: %v; finished: %v; want ready: %v", err, len(finished) == 1, want)
 					}
 				}
-				check(patience/2, c.readyAtOnce)
+				check(startupTimeout/2, c.readyAtOnce)
 				check(time.Hour, c.readyLate)
 				repaired.Store(true)
 				check(time.Hour, true)

@@ -89,11 +89,11 @@ func (r *Run) applySeeds(ctx context.Context) error {
 	if len(r.seeds) == 0 {
 		return nil
 	}
-	patience := r.session.Timeout
+	timeout := r.session.Timeout
 	for _, t := range r.validated {
-		patience += time.Duration(t.partitions) * timePerPartition
+		timeout += time.Duration(t.partitions) * timePerPartition
 	}
-	skipped, err := seed.Write(ctx, r.session.admin, r.seeds, patience)
+	skipped, err := seed.Write(ctx, r.session.admin, r.seeds, timeout)
 	for _, name := range skipped {
 		r.Warnf("topic %s has received other records in the meantime, so this run stopped seeding it", name)
 	}
