@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"blumfeld/broker/config"
+	"blumfeld/broker/internal/selfcheck"
 	"blumfeld/broker/settings"
 	"blumfeld/internal/audit"
 )
@@ -31,4 +32,9 @@ func (n *node) openAuditLog() error {
 	})
 	n.parts.push(n.auditLog.Close)
 	return nil
+}
+
+// reportAuditLog adds the audit log to the health report.
+func (n *node) reportAuditLog() {
+	n.selfCheck.Checks = append(n.selfCheck.Checks, selfcheck.AuditLog(settings.NodeID(n.Values), n.auditLog.Failure))
 }

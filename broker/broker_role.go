@@ -74,6 +74,7 @@ func (n *node) startBroker(ctx context.Context) (Started, error) {
 	n.reportTier(deps)
 	n.addMirrors(deps, live, brokers, schemas)
 	n.reportMirrors(deps)
+	n.reportAuditLog()
 	power := n.detectPowerLoss(p.set, live)
 	logRepair := n.addLogRepair(deps, live, p.rejected)
 	// The HTTP handler depends on which listeners request client certificates.

@@ -117,7 +117,11 @@ func readAudit(ctx context.Context, a *admin.Client, q audit.Query, limit int) (
 
 func printAudit(c *call.Call, page collect.Page) error {
 	slices.Reverse(page.Events)
-	if err := printList(c, page.Events, "No audit events found.", auditTable); err != nil {
+	none := "No audit events found."
+	if len(page.Missing) > 0 {
+		none = "None of the events that could be read match."
+	}
+	if err := printList(c, page.Events, none, auditTable); err != nil {
 		return err
 	}
 	if page.More {

@@ -4,6 +4,7 @@ package commands
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -79,5 +80,29 @@ func TestAuditNamesAMissingNodeAndSurvivesRestarts(t *testing.T) {
 		if len(events) != 3*perNode || len(distinct) != len(events) {
 			t.Errorf("got %d events for %d quotas, want %d", len(events), len(distinct), 3*perNode)
 		}
+	})
+}
+
+func TestUnwritableAuditLogIsAProblem(t *testing.T) {
+	own(t, true, func(t *testing.T, c *target) {
+		c.until([]string{"cluster", "status"})
+		disk, dir := c.nodes.Dir(0)
+		obstacle, err := disk.Create(dir + "/audit") // a file in place of the directory
+		c.nodes.Check(err)
+		c.nodes.Check(obstacle.Close())
+		c.run("topic", "create", "orders").want(0)
+
+		c.cluster("status").want(call.Unwell, `cannot write the audit log.*broker 1`, `audit.*Free disk space`)
+		c.cluster("status --json").want(call.Unwell, `"kind":"audit_failing"`)
+		if metrics := c.scrapeAll(); !strings.Contains(metrics, `blumfeld_cluster_problems{kind="audit_failing"} 1`) {
+			t.Error("the metrics lack the problem")
+		}
+		if r := c.cluster("audit").want(call.Failed, `incomplete`); strings.Contains(r.err, "No audit events found") {
+			t.Errorf("an incomplete result claims that there are no events:\n%s", r.err)
+		}
+
+		c.nodes.Check(disk.Remove(dir + "/audit"))
+		c.until([]string{"cluster", "status"})
+		c.cluster("audit").want(0, `create +topic +orders`)
 	})
 }

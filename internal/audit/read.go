@@ -39,7 +39,7 @@ func (l *Log) Read(ctx context.Context, q Query) (Response, error) {
 	}
 	s.trim()
 
-	if err := l.failure(); err != nil {
+	if err := l.Failure(); err != nil {
 		s.Incomplete = fmt.Sprintf("recent events have not been written: %v", err)
 	}
 	return s.Response, nil

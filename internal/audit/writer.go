@@ -114,13 +114,16 @@ func (l *Log) flushAndClose() {
 	l.flush()
 	l.flush() // the first may have made room for the report of a loss
 
-	if err := l.failure(); err != nil {
+	if err := l.Failure(); err != nil {
 		l.opts.Logger.Error("audit events were lost at shutdown", "err", err)
 	}
 }
 
-// failure returns the reason why the files lack some events, or nil.
-func (l *Log) failure() error {
+// Failure returns the reason why the files lack some events, or nil. It does not access the disk.
+func (l *Log) Failure() error {
+	if l == nil {
+		return nil
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range l.streams() {
