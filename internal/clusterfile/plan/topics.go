@@ -15,7 +15,7 @@ import (
 
 func (p *planner) planTopics() {
 	declared := make(map[string]bool)
-	var unreplicated []string
+	var unreplicated, awaitingBrokers []string
 	for _, want := range p.file.Topics {
 		declared[want.Name] = true
 		have, exists := p.state.Topics[want.Name]
@@ -30,6 +30,11 @@ func (p *planner) planTopics() {
 			p.seedTopic(want, len(want.Records))
 			continue
 		}
+		// A topic that was created on a single broker gains replicas only when a third broker joins.
+		if have.Replicas == 1 && p.state.Brokers == 2 && want.Replicas > 2 {
+			want.Replicas = 1
+			awaitingBrokers = append(awaitingBrokers, want.Name)
+		}
 		if !p.CreateOnly {
 			p.updateTopic(want, have)
 		}
@@ -39,6 +44,10 @@ func (p *planner) planTopics() {
 	}
 	if len(unreplicated) > 0 && !p.CreateOnly {
 		p.plan.Warnf("the cluster has one broker, so these topics get one replica: %s", someOf(unreplicated))
+	}
+	if len(awaitingBrokers) > 0 && !p.CreateOnly {
+		p.plan.Warnf("two brokers are too few for the replicas in the file, so these topics keep one replica: %s",
+			someOf(awaitingBrokers))
 	}
 
 	if !p.Prune || len(declared) == 0 {
@@ -81,11 +90,22 @@ func (p *planner) seedTopic(want clusterfile.Topic, missing int) {
 	}
 }
 
-func (p *planner) updateTopic(want clusterfile.Topic, have *Topic) {
-	if want.Replicas > 0 && int(want.Replicas) != have.Replicas {
-		p.rejectf(want.Position, "topic %s has a replication factor of %d, not %d; correct the file, or reassign its "+
-			"partitions with blumfeld cluster move", want.Name, have.Replicas, want.Replicas)
+func (p *planner) checkReplicas(want clusterfile.Topic, have *Topic) {
+	if want.Replicas <= 0 || int(want.Replicas) == have.Replicas {
+		return
 	}
+	const mismatch = "topic %s has a replication factor of %d, not %d"
+	if int(want.Replicas) > p.state.Brokers {
+		p.rejectf(want.Position, mismatch+", and only %d brokers are available; correct the file, or start more "+
+			"brokers", want.Name, have.Replicas, want.Replicas, p.state.Brokers)
+		return
+	}
+	p.rejectf(want.Position, mismatch+"; correct the file, or reassign its partitions with blumfeld cluster move",
+		want.Name, have.Replicas, want.Replicas)
+}
+
+func (p *planner) updateTopic(want clusterfile.Topic, have *Topic) {
+	p.checkReplicas(want, have)
 
 	var fields []Field
 	switch partitions := int32(len(have.Partitions)); {
