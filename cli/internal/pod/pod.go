@@ -8,11 +8,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"os"
+	"path/filepath"
 	"time"
 
 	"blumfeld/cli/call"
-	"blumfeld/internal/lib/oserr"
+	"blumfeld/logstore/vfs"
 )
 
 // Variable is the environment variable in which the chart passes Settings as JSON. Unlike a flag, it is ignored by
@@ -93,14 +93,17 @@ func (s Settings) supervise(ctx context.Context, d *departure, broker func(conte
 	if err != nil || !exitedUnasked || !d.wasSurplus() {
 		return err
 	}
-	return s.retireDataDir(d.logger) // a broker exits cleanly by itself only after its removal
+	return s.retireDataDir(vfs.OS{}, d.logger) // a broker exits cleanly by itself only after its removal
 }
 
 // retireDataDir lets the next pod on this volume join as a new broker. The directory has no replicas left, but it may
 // have stray directories, so it is only renamed.
-func (s Settings) retireDataDir(logger *slog.Logger) error {
+func (s Settings) retireDataDir(disk vfs.FS, logger *slog.Logger) error {
 	retired := s.DataDir + ".drained-" + time.Now().UTC().Format("20060102T150405Z")
-	if err := oserr.RetryWhileLocked(func() error { return os.Rename(s.DataDir, retired) }); err != nil {
+	if err := disk.Rename(s.DataDir, retired); err != nil {
+		return err
+	}
+	if err := disk.SyncDir(filepath.Dir(retired)); err != nil {
 		return err
 	}
 	logger.Info("the broker is drained; its volume can be deleted or reused", "old_data", retired)
