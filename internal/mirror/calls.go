@@ -62,6 +62,7 @@ type Promote struct {
 type Note struct {
 	Kind   string `json:"kind"` // a word for scripts
 	Topic  string `json:"topic,omitempty"`
+	Group  string `json:"group,omitempty"`
 	Text   string `json:"text"`
 	Remedy string `json:"remedy,omitempty"`
 }
@@ -71,6 +72,8 @@ const (
 	KindGrew    = "source_grew" // after the promotion, or during it
 	KindLost    = "lost"        // this cluster has lost records during the promotion
 	KindPending = "pending"     // it ends by itself
+
+	KindQueueSettings = "queue_settings" // a share group has other queue settings here than on the source
 )
 
 // LeftOut is a part of the source that a mirror does not copy, because of its settings or by a rule.

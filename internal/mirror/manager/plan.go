@@ -54,6 +54,7 @@ func (m *Manager) fillPlan(ctx context.Context, j *Job, s *survey, plan *mirror.
 				}
 			}
 		}
+		p.warnings = append(p.warnings, j.queueWarnings(plan.Groups, anyTopic)...)
 		p.checkCoordinators(ctx)
 	}
 	if plan.Exists {

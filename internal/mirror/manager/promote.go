@@ -108,6 +108,7 @@ func (p *promotion) force(ctx context.Context) error {
 	if p.Last {
 		p.account = merge([]mirror.Extras{last.Account, {LeftOut: last.Extras.LeftOut, Unknowns: last.Extras.Unknowns}})
 	}
+	p.warnings = append(p.warnings, p.queueWarnings(last.Extras.Groups, p.includes)...) // the steps have no source
 	for _, n := range last.Problems {
 		if n.Topic != "" && p.includes(n.Topic) {
 			p.warnings = append(p.warnings, n)
@@ -360,6 +361,6 @@ func (p *promotion) proof() mirror.Proof {
 		}
 		proof.Partitions = append(proof.Partitions, cut)
 	}
-	proof.Warnings = append(p.warnings, proof.Warnings...).short()
+	proof.Warnings = slices.Concat(p.warnings, proof.Warnings, p.queueWarnings(proof.Groups, p.includes)).short()
 	return proof
 }

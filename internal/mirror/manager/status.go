@@ -74,14 +74,19 @@ func visible(s mirror.Status, rights rpc.Rights) mirror.Status {
 		return s
 	}
 	hidden := func(topic string) bool { return topic != "" && !rights.May(acl.Describe, acl.Topic(topic)) }
+	hiddenGroup := func(name string) bool { return !rights.May(acl.Describe, acl.Group(name)) }
+	mayDescribeConfigs := func(group string) bool {
+		return !hiddenGroup(group) && rights.May(acl.DescribeConfigs, acl.Group(group))
+	}
 	s.Topics = slices.DeleteFunc(s.Topics, func(t mirror.TopicStatus) bool { return hidden(t.Name) })
 	for _, list := range []*[]mirror.Note{&s.Problems, &s.Warnings, &s.Unknowns} {
-		*list = slices.DeleteFunc(*list, func(n mirror.Note) bool { return hidden(n.Topic) })
+		*list = slices.DeleteFunc(*list, func(n mirror.Note) bool {
+			return hidden(n.Topic) || (n.Group != "" && !mayDescribeConfigs(n.Group))
+		})
 	}
 	for _, list := range []*mirror.Patterns{&s.Spec.Topics, &s.Spec.Exclude, &s.Spec.FollowStart} {
 		*list = slices.DeleteFunc(*list, func(p string) bool { return p != "*" && hidden(p) })
 	}
-	hiddenGroup := func(name string) bool { return !rights.May(acl.Describe, acl.Group(name)) }
 	s.Spec.Groups, s.Spec.ExcludeGroups = slices.DeleteFunc(s.Spec.Groups, hiddenGroup), slices.DeleteFunc(s.Spec.ExcludeGroups, hiddenGroup)
 	s.Groups = slices.DeleteFunc(s.Groups, func(g mirror.Group) bool { return hiddenGroup(g.Name) })
 	s.LeftOut = slices.Clone(s.LeftOut)
@@ -90,6 +95,9 @@ func visible(s mirror.Status, rights rpc.Rights) mirror.Status {
 		s.LeftOut[i].More += len(l.Topics) + len(l.Groups) - len(s.LeftOut[i].Topics) - len(s.LeftOut[i].Groups)
 	}
 	for i, g := range s.Groups {
+		if !mayDescribeConfigs(g.Name) {
+			s.Groups[i].Queue = mirror.Queue{}
+		}
 		s.Groups[i].Offsets = slices.DeleteFunc(slices.Clone(g.Offsets), func(o mirror.GroupOffset) bool { return hidden(o.Topic) })
 	}
 	return s
@@ -142,7 +150,8 @@ func (j *Job) status(progress map[Place]mirror.Progress, last *polled) mirror.St
 	if (last.Pending || last.At.IsZero()) && !j.Spec.Paused && !j.done() {
 		s.Unknowns = append(s.Unknowns, mirror.Note{Kind: mirror.KindPending, Text: "the source's topics and groups have not been compared with this cluster's yet"})
 	}
-	s.Problems, s.Warnings = problems.short(), append(j.warnings(last), s.Warnings...).short()
+	queues := j.queueWarnings(s.Groups, anyTopic)
+	s.Problems, s.Warnings = problems.short(), slices.Concat(j.warnings(last), s.Warnings, queues).short()
 	return s
 }
 

@@ -50,11 +50,33 @@ func (o *promotion) run(ctx context.Context, m *client, topics []string) error {
 			return err
 		}
 	}
+	if !o.force && !m.Yes {
+		if err := m.confirmQueues(ctx, topics); err != nil {
+			return err
+		}
+	}
 	promote := func() error { return m.promote(ctx, mirror.Promote{Name: m.name, Topics: topics, Force: o.force}) }
 	if o.fence != "" {
 		return m.promoteFenced(ctx, o.fence, topics, promote)
 	}
 	return promote()
+}
+
+// confirmQueues asks before a promotion that would end the retry backoff, key order or delay of a share group.
+func (m *client) confirmQueues(ctx context.Context, topics []string) error {
+	s, err := m.status(ctx)
+	if err != nil {
+		return nil // the promotion retries or reports the error, and its result repeats the warnings
+	}
+	warnings := slices.DeleteFunc(s.Warnings, func(n mirror.Note) bool {
+		return n.Group == "" || (len(topics) > 0 && !mirror.Patterns(topics).Match(n.Topic))
+	})
+	if !has(warnings, mirror.KindQueueSettings) {
+		return nil
+	}
+	return m.Confirm(ctx, "Promote with other queue settings?", func(t *terminal.Terminal) {
+		printNotes(t, "warning", warnings)
+	})
 }
 
 func (o *promotion) print(t *terminal.Terminal, s mirror.Status) {

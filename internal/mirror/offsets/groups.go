@@ -209,6 +209,9 @@ func (c *Coordinators) prove(ctx context.Context, j *manager.Job, e *mirror.Extr
 		if g.Skipped != "" {
 			v.skipped[idOf(g)] = g.Skipped
 		}
+		if g.Share {
+			v.queues[g.Name] = g.Queue
+		}
 		for _, o := range g.Offsets {
 			k := keyOf(g, o)
 			copied[k], v.source[k] = o.Source, position{offset: o.Source}

@@ -43,6 +43,7 @@ func (v *view) readSource(ctx context.Context, final bool) error {
 	}
 	consumersErr := v.fetch(ctx, consumers, final, func(string) topicList { return topics })
 	sharesErr := v.fetchShares(ctx, shares)
+	v.fetchQueues(ctx, shares)
 	if err := cmp.Or(failed, consumersErr, sharesErr); err != nil {
 		return fmt.Errorf("cannot read the source's group offsets: %w", err)
 	}

@@ -17,20 +17,22 @@ type view struct {
 	own          map[key]bool // the group has read the partition here
 	copied       map[key]bool // by an earlier poll
 
-	listed, unchosen []string      // by the source, sorted
-	answered         map[id]int32  // the source's coordinators that have answered without an error
-	none             map[key]bool  // those of `copied` of which the source says that it has no offset
-	missing          map[id]bool   // the source says that the group does not exist
-	refused          map[id]bool   // the source does not tell its offsets
-	unlisted         []mirror.Note // why the source can have further groups
-	skipped          map[id]string // why a group is not copied
-	room             int           // bytes
+	listed, unchosen []string                // by the source, sorted
+	answered         map[id]int32            // the source's coordinators that have answered without an error
+	none             map[key]bool            // those of `copied` of which the source says that it has no offset
+	missing          map[id]bool             // the source says that the group does not exist
+	refused          map[id]bool             // the source does not tell its offsets
+	unlisted         []mirror.Note           // why the source can have further groups
+	skipped          map[id]string           // why a group is not copied
+	queues           map[string]mirror.Queue // of the source's share groups
+	room             int                     // bytes
 }
 
 func newView(j *manager.Job) *view {
 	return &view{
 		Job: j, source: make(map[key]position), here: make(map[key]position), own: make(map[key]bool), copied: make(map[key]bool),
 		answered: make(map[id]int32), none: make(map[key]bool), missing: make(map[id]bool), refused: make(map[id]bool), skipped: make(map[id]string), room: maxBytes,
+		queues: make(map[string]mirror.Queue),
 	}
 }
 
@@ -66,6 +68,9 @@ func (v *view) report() []mirror.Group {
 		if g.Name, g.Share, g.Offsets = k.group, k.share, append(g.Offsets, o); v.own[k] && g.Skipped == "" {
 			g.Skipped = fmt.Sprintf("the group consumed %s on this cluster, so its local offsets for that topic are kept. If it has since moved back to the source, it will reprocess records after migrating: "+
 				"run `blumfeld group delete-offsets` before the promotion, or `blumfeld group reset` after it", k.Topic)
+		}
+		if k.share {
+			g.Queue = v.queues[k.group]
 		}
 		groups[k.id] = g
 	}
