@@ -65,7 +65,7 @@ func (s *soak) run(ctx context.Context) (err error) {
 	began := time.Now()
 	ending, end := context.WithCancel(ctx)
 	defer end()
-	loads := []load{s.tiered, s.compacted, s.visitors, s.watch}
+	loads := []load{s.tiered, s.compacted, s.queue, s.visitors, s.watch}
 	summaries := make([]string, len(loads))
 	for i, work := range loads {
 		running.Go(func() {
