@@ -36,7 +36,7 @@ func (n *node) addReport(deps *api.Deps, schemas *registry.Service) {
 	deps.Operations[rpc.ReportHealth] = n.selfCheck.Serve
 	deps.CollectClientMetrics()
 	deps.KeepEvidence()
-	serveHistories(deps)
+	serveGroupReports(deps)
 }
 
 // readiness reports whether this node can serve clients. Loss of the controller quorum alone does not make a node

@@ -140,8 +140,8 @@ func TestMatrixOfOperations(t *testing.T) {
 		f.Policy.AllowIfNone = open
 		check := func(want func(rpc.Op) bool) {
 			for op, row := range operations() {
-				if op == rpc.GroupHistory {
-					continue // its right is on the group: see TestGroupHistoryNeedsDescribe
+				if slices.Contains(groupOperations(), op) {
+					continue // its right is on the group: see TestGroupOperationsNeedDescribe
 				}
 				if suffice[op] == nil {
 					t.Fatalf("the matrix lacks the operation %s", op)

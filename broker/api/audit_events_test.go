@@ -78,6 +78,7 @@ func TestEveryOperationIsAuditedOrExempt(t *testing.T) {
 		rpc.ReadSchemas, rpc.CompareStray, rpc.CheckLog, rpc.ListStrays, rpc.ReadStray, rpc.DescribeTier, rpc.TierPlacement,
 		rpc.GroupHistory, rpc.ReportEvidence, rpc.ReportHealth, rpc.ReportClientMetrics, rpc.ReadAudit, rpc.FindMirror,
 		rpc.PlanMirror, rpc.ListMirrors, rpc.DescribeMirror, rpc.MirrorNames, rpc.MirrorProgress, rpc.ProbeMirror,
+		rpc.DescribeQueue,
 	}
 	ofBrokers := []rpc.Op{rpc.FlushMarkers, rpc.MirrorOffsets, rpc.ImportSchemas}
 	ofRegistry := []rpc.Op{rpc.WriteSchemas} // the registry records the request that it carries

@@ -39,6 +39,7 @@ func operations() map[rpc.Op]operation {
 		rpc.TierPlacement:  {allowed: describesCluster},
 		rpc.DeleteStrays:   {allowed: altersCluster},
 		rpc.GroupHistory:   {allowed: describesGroup},
+		rpc.DescribeQueue:  {allowed: describesGroup},
 		rpc.WriteSchemas:   {allowed: forwardedByBroker},
 		rpc.ReportEvidence: {allowed: hasAnyAccess},
 		rpc.FindMirror:     {allowed: hasAnyAccess},

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,7 +45,7 @@ func TestNoOperationWithoutRights(t *testing.T) {
 	for op, row := range operations() {
 		for _, v := range []*protocol.Visitor{nil, visitorNamed("admin")} {
 			want := kerr.ClusterAuthorizationFailed
-			if op == rpc.GroupHistory && v == nil {
+			if slices.Contains(groupOperations(), op) && v == nil {
 				want = kerr.GroupAuthorizationFailed
 			}
 			if _, err := f.callOperation(rpc.Call{Op: op, Version: row.highest, For: v}); !errors.Is(err, want) {
@@ -57,13 +58,18 @@ func TestNoOperationWithoutRights(t *testing.T) {
 	}
 }
 
-func TestGroupHistoryNeedsDescribe(t *testing.T) {
+// groupOperations returns the operations that require a permission on a group.
+func groupOperations() []rpc.Op { return []rpc.Op{rpc.GroupHistory, rpc.DescribeQueue} }
+
+func TestGroupOperationsNeedDescribe(t *testing.T) {
 	f := newCallFixture(t)
 	f.allow(acl.Describe, acl.Cluster())
 	f.allow(acl.Describe, acl.Group("mine"))
 	for group, want := range map[string]error{"mine": nil, "other": kerr.GroupAuthorizationFailed, strings.Repeat("x", 1<<20): kerr.InvalidGroupID} {
-		if _, err := f.callOperation(rpc.New(rpc.GroupHistory, 0, nil, []byte(group))); !errors.Is(err, want) {
-			t.Errorf("%.10s: %v, want %v", group, err, want)
+		for _, op := range groupOperations() {
+			if _, err := f.callOperation(rpc.New(op, 0, nil, []byte(group))); !errors.Is(err, want) {
+				t.Errorf("%s of %.10s: %v, want %v", op, group, err, want)
+			}
 		}
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"blumfeld/cli/terminal"
 	"blumfeld/internal/clientmetrics"
 	"blumfeld/internal/grouphistory"
+	"blumfeld/internal/queue"
+	"blumfeld/internal/queue/queuestatus"
 	"blumfeld/internal/status/survey"
 )
 
@@ -25,9 +27,11 @@ type description struct {
 	Partitions  []position `json:"partitions"`  // those with a commit or a member
 	Uncommitted []position `json:"uncommitted"` // all without a commit; their lag is the number of their records
 
-	History *grouphistory.History `json:"history"` // nil: the broker keeps none
+	History *grouphistory.History `json:"history"`         // nil: the broker keeps none
+	Queue   *queuestatus.Queue    `json:"queue,omitempty"` // only for a share group with queue settings
 
-	all []position
+	all   []position
+	rules queue.Rules
 }
 
 type member struct {
@@ -79,7 +83,7 @@ func (a assignment) String() string {
 
 func describeCommand(c *call.Call) *cobra.Command {
 	return &cobra.Command{
-		Use: "describe GROUP", Short: "Show a group's members, per-partition lag and history", Args: cobra.ExactArgs(1), ValidArgsFunction: call.First(c.Groups),
+		Use: "describe GROUP", Short: "Show a group's members, per-partition lag, queue status and history", Args: cobra.ExactArgs(1), ValidArgsFunction: call.First(c.Groups),
 		Example: `  blumfeld group describe billing
   blumfeld group describe billing --json | jq .total_lag`,
 		RunE: c.RunAdmin(func(ctx context.Context, a *call.Admin, args []string) error {
@@ -99,8 +103,13 @@ func describeCommand(c *call.Call) *cobra.Command {
 					d.Members[i].Pushed = &client
 				}
 			}
-			if d.History, err = survey.GroupHistory(ctx, a.Client, g); err != nil {
+			if d.History, d.rules, err = survey.GroupHistory(ctx, a.Client, g); err != nil {
 				c.Notef("warning: %v\n", err) // the rest is complete, so the command succeeds
+			}
+			var gaps []error
+			d.Queue, gaps = survey.Queue(ctx, a.Client, g, d.rules)
+			for _, gap := range gaps {
+				c.Notef("warning: %v\n", gap) // the affected partitions are marked as unknown
 			}
 			return a.Print(d, func() error { return d.print(c.Terminal) })
 		}),
@@ -108,7 +117,10 @@ func describeCommand(c *call.Call) *cobra.Command {
 }
 
 func describe(g *admin.Group) description {
-	d := description{summarize(g), g.Coordinator, g.Protocol, g.Assignor, []member{}, []position{}, []position{}, nil, nil}
+	d := description{
+		summary: summarize(g), Coordinator: g.Coordinator, Protocol: g.Protocol, Assignor: g.Assignor,
+		Members: []member{}, Partitions: []position{}, Uncommitted: []position{},
+	}
 	for _, m := range g.Members {
 		d.Members = append(d.Members, member{m.ID, m.ClientID, m.InstanceID, m.Host, newAssignment(m.Assigned), newAssignment(m.Standby), nil, m.Client()})
 	}
@@ -141,10 +153,16 @@ func (d *description) print(out *terminal.Terminal) error {
 	if records := d.TotalLag - max(d.Lag, 0); records > 0 {
 		table.Row("No commit:", terminal.Count(len(d.Uncommitted), "partition")+" with "+terminal.Count(int64(records), "record")+", included in the lag")
 	}
+	if d.rules.Enabled() {
+		table.Row("Settings:", d.queueSettings())
+	}
 	if err := table.Flush(); err != nil {
 		return err
 	}
 	if err := d.printPartitions(out); err != nil {
+		return err
+	}
+	if err := d.printQueue(out); err != nil {
 		return err
 	}
 	if err := d.printMembers(out); err != nil {

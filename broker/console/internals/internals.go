@@ -186,11 +186,16 @@ func decodeShare(key, value []byte) (Record, error) {
 		First      int64  `json:"firstOffset"`
 		Last       int64  `json:"lastOffset"`
 		State      string `json:"state"`
-		Deliveries int16  `json:"deliveries"`
+		Deliveries *int16 `json:"deliveries,omitempty"`
 	}
 	batches := []batch{}
 	for _, b := range v.Batches {
-		batches = append(batches, batch{b.First, b.Last, delivery(b.Delivery), b.Count})
+		if b.Delivery == share.Archived && b.Count == share.FinishedCount {
+			// A queue merges finished ranges, so their results and delivery counts are no longer known.
+			batches = append(batches, batch{b.First, b.Last, "finished", nil})
+			continue
+		}
+		batches = append(batches, batch{b.First, b.Last, delivery(b.Delivery), &b.Count})
 	}
 	r.Value = struct {
 		Start       int64   `json:"startOffset"`

@@ -23,7 +23,10 @@ func examples() []example {
 	commit := (&kmsg.OffsetCommitKey{Version: 1, Group: "g", Topic: "t", Partition: 2}).AppendTo(nil)
 	const commitJSON = `{"group":"g","topic":"t","partition":2} `
 	update := &state.Record{Kind: state.Update, State: state.State{Complete: 2, LeaderEpoch: 1, State: share.State{
-		Start: 5, Batches: []share.Batch{{First: 6, Last: 7, Delivery: share.Acknowledged, Count: 1}},
+		Start: 5, Batches: []share.Batch{
+			{First: 6, Last: 7, Delivery: share.Acknowledged, Count: 1},
+			{First: 9, Last: 20, Delivery: share.Archived, Count: share.FinishedCount},
+		},
 	}}}
 	shareKey := update.AppendKey(nil, share.Key{Group: "g", TopicID: [16]byte{15: 1}})
 	const shareJSON = `{"group":"g","topicId":"AAAAAAAAAAAAAAAAAAAAAQ","partition":0} `
@@ -47,7 +50,8 @@ func examples() []example {
 			`{"transactionalId":"x"} {"state":"Ongoing","producerId":7,"producerEpoch":0,"timeoutMs":60,"partitions":{"t":[1]}}`,
 		},
 		{shares, shareKey, update.AppendValue(nil), shareJSON + `{"startOffset":5,"deliveryCompleteCount":2,` +
-			`"batches":[{"firstOffset":6,"lastOffset":7,"state":"acknowledged","deliveries":1}],"snapshotEpoch":0,"leaderEpoch":1}`},
+			`"batches":[{"firstOffset":6,"lastOffset":7,"state":"acknowledged","deliveries":1},` +
+			`{"firstOffset":9,"lastOffset":20,"state":"finished"}],"snapshotEpoch":0,"leaderEpoch":1}`},
 		{shares, shareKey, nil, shareJSON + "null"},
 		{shares, shareKey, []byte{0, 0}, "malformed record"},
 	}

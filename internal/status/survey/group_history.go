@@ -9,21 +9,23 @@ import (
 	"blumfeld/admin"
 	"blumfeld/internal/grouphistory"
 	"blumfeld/internal/kafka/rpc"
+	"blumfeld/internal/queue"
 )
 
-// GroupHistory asks the coordinator of a group. The result is nil without an error if this broker keeps no histories.
-func GroupHistory(ctx context.Context, a *admin.Client, g *admin.Group) (*grouphistory.History, error) {
+// GroupHistory asks the coordinator of a group for its history and its queue settings. The history is nil without an
+// error if this broker keeps none.
+func GroupHistory(ctx context.Context, a *admin.Client, g *admin.Group) (*grouphistory.History, queue.Rules, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	send := func(in kmsg.Request) (kmsg.Response, error) {
 		return admin.Ask[kmsg.Response](ctx, a, g.Coordinator, in)
 	}
-	var h grouphistory.History
-	switch _, err := rpc.New(rpc.GroupHistory, 0, nil, []byte(g.Name)).Do(send, &h); {
+	var r grouphistory.Report
+	switch _, err := rpc.New(rpc.GroupHistory, 0, nil, []byte(g.Name)).Do(send, &r); {
 	case lacksOperation(err):
-		return nil, nil
+		return nil, queue.Rules{}, nil
 	case err != nil:
-		return nil, fmt.Errorf("cannot fetch the group history: %w", err)
+		return nil, queue.Rules{}, fmt.Errorf("cannot fetch the group history and queue settings: %w", err)
 	}
-	return &h, nil
+	return &r.History, r.Queue, nil
 }

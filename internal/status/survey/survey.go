@@ -85,12 +85,17 @@ func reports(ctx context.Context, a *admin.Client, brokers []int32) (all map[int
 // askEach sends an operation without arguments to all brokers at the same time. The results have the order of
 // `brokers`.
 func askEach[T any](ctx context.Context, a *admin.Client, brokers []int32, op rpc.Op) (answers []T, errs []error) {
+	return callEach[T](ctx, a, brokers, rpc.New(op, 0, nil, nil))
+}
+
+// callEach is askEach for a call with arguments.
+func callEach[T any](ctx context.Context, a *admin.Client, brokers []int32, c rpc.Call) (answers []T, errs []error) {
 	answers, errs = make([]T, len(brokers)), make([]error, len(brokers))
 	var asking sync.WaitGroup
 	for i, id := range brokers {
 		asking.Go(func() {
 			send := func(in kmsg.Request) (kmsg.Response, error) { return admin.Ask[kmsg.Response](ctx, a, id, in) }
-			_, errs[i] = rpc.New(op, 0, nil, nil).Do(send, &answers[i])
+			_, errs[i] = c.Do(send, &answers[i])
 		})
 	}
 	asking.Wait()
