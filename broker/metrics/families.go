@@ -30,7 +30,8 @@ const (
 // nodeFamilies returns the metrics of every node, and brokerFamilies the further ones of a broker.
 func nodeFamilies() []family { return slices.Concat(clientFamilies(), clusterFamilies()) }
 func brokerFamilies() []family {
-	return slices.Concat(partitionFamilies(), dirFamilies(), tierFamilies(), mirrorFamilies(), groupFamilies(), pushedFamilies())
+	return slices.Concat(partitionFamilies(), dirFamilies(), tierFamilies(), mirrorFamilies(), groupFamilies(),
+		queueFamilies(), pushedFamilies())
 }
 
 func gauge(name, help string, value func(*snapshot) int) family {

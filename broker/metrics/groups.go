@@ -18,6 +18,8 @@ const (
 	maxPartitionLags = 20_000 // series of a broker
 )
 
+func isLabel(groupID string) bool { return len(groupID) <= maxGroupID && utf8.ValidString(groupID) }
+
 // groups has the groups that this broker coordinates.
 type groups struct {
 	inState map[[2]string]int64 // all groups, by type and state
@@ -41,7 +43,7 @@ func (m Collector) readGroups(ctx context.Context, image *metadata.Image) groups
 
 // choose returns the groups that get series of their own. Those with members come first: most others are left over from tools and tests.
 func choose(all []group.Summary, most int) []group.Summary {
-	all = slices.DeleteFunc(all, func(g group.Summary) bool { return len(g.Group) > maxGroupID || !utf8.ValidString(g.Group) })
+	all = slices.DeleteFunc(all, func(g group.Summary) bool { return !isLabel(g.Group) })
 	slices.SortFunc(all, func(a, b group.Summary) int {
 		return cmp.Or(cmp.Compare(min(b.Members, 1), min(a.Members, 1)), strings.Compare(a.Group, b.Group))
 	})

@@ -111,6 +111,7 @@ type snapshot struct {
 	quorum  controller.Quorum // only on the active controller
 	replicas
 	groups
+	queues  queues
 	open    txn.Open
 	tiered  map[string]tieredTopic
 	mirrors []mirror.Condition
@@ -129,6 +130,7 @@ func (m Collector) snapshot() *snapshot {
 	if m.Broker != nil {
 		s.groups = m.readGroups(ctx, s.image)
 		s.replicas, s.open, s.tiered = m.readReplicas(), m.Txns.Open(), m.readTier(s.image)
+		s.queues = m.readQueues()
 		if m.Pushed != nil {
 			s.pushed = distinct(m.Pushed())
 		}

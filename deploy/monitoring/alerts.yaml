@@ -193,10 +193,15 @@ groups:
   - name: blumfeld-groups
     rules:
       - alert: BlumfeldGroupStalled
+        # A queue whose records are all waiting for their due time is not stalled.
         expr: >-
           delta(blumfeld_group_lag_records[10m]) > 0
           and changes(blumfeld_group_committed_offsets[10m]) == 0
           and on (job, group) blumfeld_group_members > 0
+          unless on (job, group, topic) (
+            sum by (job, group, topic) (blumfeld_queue_records{state="waiting"}) > 0
+            and sum by (job, group, topic) (blumfeld_queue_records{state=~"ready|in-flight"}) == 0
+          )
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -231,3 +236,22 @@ groups:
         annotations:
           summary: "Share groups on {{ $labels.instance }} discarded records without writing them to the dead letter topic."
           description: "See the broker log for the write error."
+      - alert: BlumfeldQueueKeyStuck
+        expr: max by (job, group, topic) (blumfeld_queue_oldest_blocker_age_seconds) > 15 * 60
+        labels: { severity: warning }
+        annotations:
+          summary: "A record of {{ $labels.topic }} has blocked its key in group {{ $labels.group }} for {{ $value | humanizeDuration }}."
+          description: "Later records with that key are not delivered. Run blumfeld group describe for the offset and the key."
+      - alert: BlumfeldQueueWindowFull
+        expr: sum by (job, group, topic) (blumfeld_queue_full_windows{cause!="none"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "A full window keeps records of {{ $labels.topic }} from the members of group {{ $labels.group }}."
+          description: "Run blumfeld doctor for the cause and the remedy."
+      - alert: BlumfeldQueueRecordsDeleted
+        expr: increase(blumfeld_queue_deleted_records_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Records on {{ $labels.instance }} were deleted before a queue had finished them."
+          description: "Retention must cover the delay, the backoff and the backlog. Run blumfeld doctor --since 1h for the group and topic."

@@ -308,6 +308,11 @@ tests:
       - { series: 'blumfeld_group_lag_records{job="k",instance="a",group="left",topic="t"}', values: 0+5x30 }
       - { series: 'blumfeld_group_committed_offsets{job="k",instance="a",group="left",topic="t"}', values: 7x30 }
       - { series: 'blumfeld_group_members{job="k",instance="a",group="left"}', values: 0x30 }
+      - { series: 'blumfeld_group_lag_records{job="k",instance="a",group="delayed",topic="t"}', values: 0+5x30 }
+      - { series: 'blumfeld_group_committed_offsets{job="k",instance="a",group="delayed",topic="t"}', values: 7x30 }
+      - { series: 'blumfeld_group_members{job="k",instance="a",group="delayed"}', values: 1x30 }
+      - { series: 'blumfeld_queue_records{job="k",instance="b",group="delayed",topic="t",state="waiting"}', values: 0+5x30 }
+      - { series: 'blumfeld_queue_records{job="k",instance="b",group="delayed",topic="t",state="ready"}', values: 0x30 }
     promql_expr_test:
       - { eval_time: 10m, expr: 'ALERTS{alertname="BlumfeldGroupStalled",alertstate="firing"}' }
       - eval_time: 20m
@@ -355,4 +360,34 @@ tests:
       - { eval_time: 4m, expr: 'ALERTS{alertname="BlumfeldDeadLettersLost",alertstate="firing"}' }
       - eval_time: 6m
         expr: 'sum without (alertname, alertstate, severity) (ALERTS{alertname="BlumfeldDeadLettersLost",alertstate="firing"})'
+        exp_samples: [{ labels: '{job="k",instance="a"}', value: 1 }]
+  - name: BlumfeldQueueKeyStuck
+    interval: 1m
+    input_series:
+      - { series: 'blumfeld_queue_oldest_blocker_age_seconds{job="k",instance="a",group="g",topic="t"}', values: 0+60x20 }
+      - { series: 'blumfeld_queue_oldest_blocker_age_seconds{job="k",instance="a",group="h",topic="t"}', values: 2x20 }
+    promql_expr_test:
+      - { eval_time: 15m, expr: 'ALERTS{alertname="BlumfeldQueueKeyStuck",alertstate="firing"}' }
+      - eval_time: 16m
+        expr: 'sum without (alertname, alertstate, severity) (ALERTS{alertname="BlumfeldQueueKeyStuck",alertstate="firing"})'
+        exp_samples: [{ labels: '{job="k",group="g",topic="t"}', value: 1 }]
+  - name: BlumfeldQueueWindowFull
+    interval: 1m
+    input_series:
+      - { series: 'blumfeld_queue_full_windows{job="k",instance="a",group="g",topic="t",cause="hot_key"}', values: 1x20 }
+      - { series: 'blumfeld_queue_full_windows{job="k",instance="a",group="h",topic="t",cause="none"}', values: 1x20 }
+    promql_expr_test:
+      - { eval_time: 14m, expr: 'ALERTS{alertname="BlumfeldQueueWindowFull",alertstate="firing"}' }
+      - eval_time: 16m
+        expr: 'sum without (alertname, alertstate, severity) (ALERTS{alertname="BlumfeldQueueWindowFull",alertstate="firing"})'
+        exp_samples: [{ labels: '{job="k",group="g",topic="t"}', value: 1 }]
+  - name: BlumfeldQueueRecordsDeleted
+    interval: 1m
+    input_series:
+      - { series: 'blumfeld_queue_deleted_records_total{job="k",instance="a"}', values: 0x4 1x5 }
+      - { series: 'blumfeld_queue_deleted_records_total{job="k",instance="b"}', values: 4x10 }
+    promql_expr_test:
+      - { eval_time: 4m, expr: 'ALERTS{alertname="BlumfeldQueueRecordsDeleted",alertstate="firing"}' }
+      - eval_time: 6m
+        expr: 'sum without (alertname, alertstate, severity) (ALERTS{alertname="BlumfeldQueueRecordsDeleted",alertstate="firing"})'
         exp_samples: [{ labels: '{job="k",instance="a"}', value: 1 }]
