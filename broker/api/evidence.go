@@ -2,14 +2,18 @@ package api
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"blumfeld/broker/config"
 	"blumfeld/broker/replica"
+	"blumfeld/controller/metadata"
 	"blumfeld/internal/doctor"
 	"blumfeld/internal/doctor/evidence"
 	"blumfeld/internal/fault/injector"
 	"blumfeld/internal/kafka/rpc"
+	"blumfeld/internal/queue"
 	"blumfeld/security/acl"
 )
 
@@ -27,7 +31,27 @@ func (d *Deps) KeepEvidence() {
 	if d.ClientMetrics != nil {
 		reporter.Pushed = d.ClientMetrics.Report
 	}
+	if d.Shares != nil {
+		reporter.Queues = d.queueEvidence()
+	}
 	d.Operations[rpc.ReportEvidence] = reporter.Serve
+}
+
+func (d *Deps) queueEvidence() *evidence.Queues {
+	return &evidence.Queues{
+		Statuses: d.Shares.Queues,
+		Settings: func(group string) (queue.Rules, int) {
+			c := d.Shares.Config(group)
+			return c.Queue, int(c.MaxDeliveries)
+		},
+		RetentionMs: func(t *metadata.Topic) int64 {
+			values := dynamicConfig(d)
+			if !slices.Contains(config.TopicCleanupPolicy.Of(values, t.Configs), "delete") {
+				return -1
+			}
+			return config.TopicRetentionMs.Of(values, t.Configs)
+		},
+	}
 }
 
 // OpenEvidence starts recording evidence for a connection accepted at the given local address. It returns nil for

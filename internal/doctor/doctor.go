@@ -103,6 +103,7 @@ func Diagnose(f Facts, cluster status.Findings) Diagnosis {
 		j.nearlySlow(g)
 		j.overtakenGroup(g)
 	}
+	j.queues()
 	j.overtakenReaders()
 	j.missingTopics()
 	j.emptyHanded()

@@ -7,6 +7,7 @@ import (
 	"blumfeld/admin"
 	"blumfeld/internal/clientmetrics"
 	"blumfeld/internal/grouphistory"
+	"blumfeld/internal/queue"
 )
 
 // DefaultSince is how long an event counts.
@@ -39,6 +40,9 @@ type Report struct {
 	OnlyOwn bool             // the signs of other users are left out
 
 	Measured []clientmetrics.Client `json:",omitempty"` // see Weight
+
+	Queues        []queue.Status `json:",omitempty"` // of the partitions that the broker leads
+	SkippedQueues int            `json:",omitempty"` // partitions beyond the limit
 }
 
 // Moment is a time relative to its report, so it is not positive. Moments of brokers compare even if their clocks differ.
@@ -48,6 +52,14 @@ type Moment = time.Duration
 type Group struct {
 	grouphistory.Group
 	Offsets map[string]map[int32]Commit
+	Queue   *QueueSettings `json:",omitempty"` // nil if the group has none
+}
+
+// QueueSettings determine how long a group can keep a record waiting, and how long the record exists.
+type QueueSettings struct {
+	Rules         queue.Rules
+	MaxDeliveries int
+	RetentionMs   map[string]int64 // of the group's topics whose records expire
 }
 
 // Commit is the position of a group in a partition.

@@ -34,6 +34,7 @@ type Reporter struct {
 	Now    func() time.Time
 	// Pushed returns the metrics of the clients that the caller may see. It can be nil.
 	Pushed func(q clientmetrics.Question, user string, rights rpc.Rights, now time.Time) clientmetrics.Report
+	Queues *Queues // can be nil
 }
 
 // Serve is the handler of rpc.ReportEvidence.
@@ -52,6 +53,7 @@ func (p Reporter) Serve(_ context.Context, c rpc.Call, rights rpc.Rights) (any, 
 		}
 		p.addLogs(r, rights) // before the offsets, which could otherwise seem overtaken
 		p.addGroups(r, rights)
+		p.addQueues(r, rights)
 		if p.Pushed != nil {
 			r.Measured = weightiest(p.Pushed(clientmetrics.Question{}, caller.Principal, rights, r.Now).Clients)
 		}
@@ -157,6 +159,7 @@ func (p Reporter) addGroups(r *doctor.Report, rights rpc.Rights) {
 			continue
 		}
 		g := doctor.Group{Group: observed, Offsets: make(map[string]map[int32]doctor.Commit)}
+		g.Queue = p.queueSettings(listed, hidden)
 		g.Events = slices.DeleteFunc(g.Events, func(e grouphistory.Event) bool { return e.MemberID == "" || e.Kind == grouphistory.Rebalance })
 		for i, e := range g.Events {
 			if e.Reason != "" && !e.SaysSlow() {
