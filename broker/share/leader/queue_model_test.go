@@ -104,7 +104,7 @@ func newModel(t *testing.T, seed uint64) *model {
 		c.Lock, c.DeadLetters, c.ReadCommitted = time.Second+m.duration(300), m.chance(2), m.chance(2)
 	})
 	m.c = *m.config.Load()
-	m.options.QueueMemoryBytes = []int64{0, 8 << 10, 1 << 20}[m.random.IntN(3)]
+	m.options.QueueMemoryBytes = []int64{0, 100 << 10, 4 << 20}[m.random.IntN(3)]
 	m.changeLeader()
 	return m
 }
@@ -153,6 +153,9 @@ func (m *model) produceRandom() {
 	var records []batch.Record
 	for range 1 + m.random.IntN(8) {
 		r := &modelRecord{key: fmt.Sprint(m.random.IntN(m.keys)), value: fmt.Sprint("value", len(m.records))}
+		if m.chance(10) {
+			r.value += strings.Repeat(".", 20<<10) // makes the cache evict and sweep
+		}
 		if !m.compact && m.chance(8) {
 			r.key = "-"
 		}
@@ -385,7 +388,7 @@ func (m *model) deliver(w *worker, d delivery, finished []bool) {
 	r.holder, r.until = w, time.Now().Add(m.c.Lock)
 	r.deliveries++
 	if d.count != r.deliveries || string(d.Value) != r.value {
-		m.failf("record %d is %q in delivery %d, want %q in delivery %d", d.Offset, d.Value, d.count, r.value, r.deliveries)
+		m.failf("record %d is %.20q in delivery %d, want %.20q in delivery %d", d.Offset, d.Value, d.count, r.value, r.deliveries)
 	}
 }
 
