@@ -2,6 +2,8 @@ package state
 
 import (
 	"math"
+	"slices"
+	"sort"
 
 	"blumfeld/broker/share"
 )
@@ -58,6 +60,20 @@ func merge(a, b []share.Batch, start int64) []share.Batch {
 			out = append(out, part)
 		}
 	}
+}
+
+// update is merge for a stored state and its changes. A queue with a stuck record has thousands of batches but changes
+// only the last few, so update copies the others without comparing them.
+func update(stored, changes []share.Batch, start int64) []share.Batch {
+	if len(stored) == 0 || len(changes) == 0 || stored[0].First < start {
+		return merge(stored, changes, start)
+	}
+	// A batch that is adjacent to a change may have to be joined with it.
+	untouched := sort.Search(len(stored), func(i int) bool { return stored[i].Last+1 >= changes[0].First })
+	if untouched == 0 {
+		return merge(stored, changes, start)
+	}
+	return slices.Concat(stored[:untouched], merge(stored[untouched:], changes, start))
 }
 
 // sorted returns the batches in the form that merge needs: sorted by offset, and no record twice. The offsets of the batches must be valid.

@@ -59,7 +59,7 @@ func (r *Record) Apply(old *State) *State {
 		}
 		next.LeaderEpoch = max(r.LeaderEpoch, old.LeaderEpoch)
 		next.Complete, next.BeforeEpoch = r.Complete, r.BeforeEpoch
-		next.Batches = merge(old.Batches, r.Batches, next.Start)
+		next.Batches = update(old.Batches, r.Batches, next.Start)
 		next.updates++
 	}
 	next.newestLeader = max(next.LeaderEpoch, old.newestLeader)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -42,6 +43,10 @@ func TestMerge(t *testing.T) {
 				got[at] = share.Batch{Last: 1, Delivery: b.Delivery, Count: b.Count}
 			}
 			last = b
+		}
+		stored, changes := merge(nil, sorted(lists[0]), 0), sorted(lists[1])
+		if updated := update(stored, changes, start); !slices.Equal(updated, merge(stored, changes, start)) {
+			t.Fatalf("update(%v, %v, %d) = %v, which differs from merge", stored, changes, start, updated)
 		}
 		if got != want {
 			t.Fatalf("merge(%v, %v, %d):\ngot  %v\nwant %v", lists[0], lists[1], start, got, want)
@@ -91,5 +96,19 @@ func TestWriteRefusesImpossibleStates(t *testing.T) {
 				t.Errorf("state %d with %d deliveries: %v", tc.delivery, tc.count, err)
 			}
 		}
+	}
+}
+
+// BenchmarkUpdateOfWideState acknowledges the newest record of a queue that has 2,000 unfinished records.
+func BenchmarkUpdateOfWideState(b *testing.B) {
+	s := &State{}
+	for i := range int64(2000) {
+		s.Batches = append(s.Batches, share.Batch{First: 10*i + 1, Last: 10*i + 9, Delivery: share.Archived})
+	}
+	update := &Record{Kind: Update}
+	update.Batches = []share.Batch{{First: 20_000, Last: 20_000, Delivery: share.Archived}}
+	b.ReportAllocs()
+	for b.Loop() {
+		update.Apply(s)
 	}
 }
