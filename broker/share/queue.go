@@ -36,6 +36,7 @@ type Queue struct {
 	schedule queue.Schedule
 	end      int64          // the offset after the records that were read
 	cursor   int64          // the next offset to read; below end after Recheck
+	awaited  int64          // the last offset at which skip has stopped, or -1
 	held     map[string]int // number of acquired records by member
 
 	unsaved, saving finished // since the last call of Changes, and in the write that is in progress
@@ -62,7 +63,7 @@ func (w *Window) SetRules(rules queue.Rules) *Queue {
 }
 
 func newQueue(w *Window, rules queue.Rules) *Queue {
-	q := &Queue{w: w, rules: rules, end: w.start, cursor: w.start, held: make(map[string]int)}
+	q := &Queue{w: w, rules: rules, end: w.start, cursor: w.start, awaited: -1, held: make(map[string]int)}
 	// The keys of the records that have just finished are unknown, so a pending write is a barrier at offset 0.
 	if !w.Unsaved() {
 		q.unsaved.barrier = noBarrier
@@ -82,9 +83,13 @@ func (q *Queue) Len() int { return q.schedule.Len() }
 // Full reports whether a window with this limit has no room for another record.
 func (q *Queue) Full(limit int) bool { return q.Len() >= limit || q.w.complete >= maxComplete }
 
-// Unread returns the offset from which the leader must read the log and call Add. ok is false if the window is full.
+// Unread returns the offset from which the leader must read the log and call Add. ok is false if it must first wait
+// for records to finish.
 func (q *Queue) Unread(limit int) (from int64, ok bool) {
 	q.advanceCursor(q.w.nextUnfinished(q.cursor))
+	if q.cursor == q.awaited && q.w.progressAt(q.cursor).state != Available {
+		return q.cursor, false
+	}
 	return q.cursor, q.cursor < q.end || !q.Full(limit)
 }
 
@@ -105,12 +110,15 @@ type Read struct {
 // new records have an invalid due time.
 func (q *Queue) Add(r Read, limit int) (invalidTimes int64) {
 	if r.Invisible {
-		q.skip(r.BatchStart, q.Drop)
-		q.skip(r.End, q.dropInvisible)
+		if q.skip(r.BatchStart, q.Drop) {
+			q.skip(r.End, q.dropInvisible)
+		}
 		return 0
 	}
 	for _, record := range r.Records {
-		q.skip(record.Offset, q.Drop)
+		if !q.skip(record.Offset, q.Drop) {
+			return invalidTimes
+		}
 		p := q.w.progressAt(record.Offset)
 		if isNew := record.Offset >= q.end && !p.state.final(); isNew {
 			if q.Full(limit) {
@@ -127,18 +135,19 @@ func (q *Queue) Add(r Read, limit int) (invalidTimes int64) {
 	return invalidTimes
 }
 
-// skip moves the cursor over offsets that have no deliverable records.
-func (q *Queue) skip(to int64, drop func(from, to int64)) {
+// skip moves the cursor over offsets that have no deliverable records. It reports false if it had to stop at one that
+// is in progress but not in the Schedule: the key of that record can no longer be read, so nothing may pass it.
+func (q *Queue) skip(to int64, drop func(from, to int64)) bool {
 	if q.cursor >= to {
-		return
+		return true
 	}
-	// A member may still hold such a record from before the Queue existed. If the member releases it, it must become
-	// ready, so that the leader notices that it is missing.
-	for offset := range q.w.acquiredIn(max(q.cursor, q.end), to) {
-		q.schedule.Add(queue.Record{Offset: offset}, queue.Taken)
+	stop := q.w.firstInProgress(max(q.cursor, q.end), to)
+	drop(q.cursor, stop)
+	q.advanceCursor(stop)
+	if stop < to {
+		q.awaited = stop
 	}
-	drop(q.cursor, to)
-	q.advanceCursor(to)
+	return stop == to
 }
 
 // Drop archives the Available records in [from, to), which the log does not have.

@@ -2,7 +2,6 @@ package share
 
 import (
 	"fmt"
-	"iter"
 	"slices"
 	"time"
 
@@ -141,20 +140,14 @@ func (w *Window) nextUnfinished(from int64) int64 {
 	return from
 }
 
-// acquiredIn yields the offsets of the acquired records in [from, to).
-func (w *Window) acquiredIn(from, to int64) iter.Seq[int64] {
-	return func(yield func(int64) bool) {
-		for i := w.find(from); i < len(w.runs) && w.first(i) < to; i++ {
-			if w.runs[i].state != acquired {
-				continue
-			}
-			for offset := max(from, w.first(i)); offset < min(to, w.runs[i].end); offset++ {
-				if !yield(offset) {
-					return
-				}
-			}
+// firstInProgress returns the first offset in [from, to) that is acquired or Archiving, or `to` if there is none.
+func (w *Window) firstInProgress(from, to int64) int64 {
+	for i := w.find(from); i < len(w.runs) && max(from, w.first(i)) < to; i++ {
+		if state := w.runs[i].state; state == acquired || state == Archiving {
+			return max(from, w.first(i))
 		}
 	}
+	return to
 }
 
 // grow adds Available records, until the offset `end` is the end of the Window.

@@ -11,7 +11,7 @@ const (
 )
 
 // Window returns how many unfinished records a queue may have, given the memory that no window uses. A window grows only
-// while it is smaller than the free memory, so competing queues converge on equal shares and leave one share free.
+// while it is smaller than the free memory, so queues converge on equal shares as their records finish.
 func Window(configured int, freeBytes int64) int {
 	affordable := max(freeBytes/RecordBytes, MinWindow)
 	return int(min(int64(configured), affordable))

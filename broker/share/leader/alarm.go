@@ -16,25 +16,25 @@ func (p *Partition) expire() {
 		return
 	}
 	now := p.leader.Now()
+	p.lastAlarm = now
 	p.window.Expire(&c.Config, now)
 	if p.queue != nil {
 		p.queue.Advance(now)
 	}
 	p.changed(&c.Config)
-	earliest := now.Add(alarmInterval)
-	for _, at := range []time.Time{p.window.WakeAt(), p.queue.nextDue(now)} {
-		if !at.IsZero() && at.Before(earliest) {
-			at = earliest
-		}
-		p.armAt(at)
-	}
+	p.armAt(p.window.WakeAt())
 	p.endIfIdle()
 }
 
-// armAt makes sure that expire runs no later than at, unless that is the zero time. The caller holds mu.
+// armAt makes sure that expire runs by the given time, unless that is zero. The caller holds mu.
 func (p *Partition) armAt(at time.Time) {
-	armedEarlier := !p.alarmAt.IsZero() && !at.Before(p.alarmAt)
-	if at.IsZero() || armedEarlier {
+	if at.IsZero() {
+		return
+	}
+	if earliest := p.lastAlarm.Add(alarmInterval); at.Before(earliest) {
+		at = earliest
+	}
+	if armedEarlier := !p.alarmAt.IsZero() && !at.Before(p.alarmAt); armedEarlier {
 		return
 	}
 	p.alarmAt = at

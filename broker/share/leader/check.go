@@ -32,7 +32,7 @@ func (p *Partition) beginCheck() bool {
 	p.checking = p.recheck && p.err == nil
 	p.recheck = false
 	if !p.checking && p.queue != nil {
-		p.wake() // a queue delivers nothing during a check
+		p.wake() // a queue's new members wait for the check
 	}
 	return p.checking
 }

@@ -46,6 +46,7 @@ func (p *Partition) writeLetters(letters []share.Letter) {
 	p.writingLetters = false
 	if p.err == nil {
 		p.window.Bury(letters)
-		p.changed(&c.Config)
+		p.offer(&c.Config)
+		p.save() // even without a change, because saving also starts the next dead letters
 	}
 }

@@ -38,6 +38,7 @@ type Partition struct {
 	waiters    map[*replica.Waiter]string // the waiting members
 	alarm      *time.Timer                // calls `expire`; nil if it was never needed
 	alarmAt    time.Time                  // when `alarm` rings; zero if it is not set
+	lastAlarm  time.Time
 
 	saving  bool          // a goroutine, or the handler of a request, writes changes
 	next    *Save         // the next write; nil if there are no changes
@@ -262,11 +263,11 @@ func (p *Partition) changed(c *share.Config) {
 
 // offer wakes the members that can get records now. The caller holds mu.
 func (p *Partition) offer(c *share.Config) {
-	if len(p.waiters) == 0 {
-		return
-	}
 	if p.queue != nil {
 		p.offerQueue()
+		return
+	}
+	if len(p.waiters) == 0 {
 		return
 	}
 	if released, room := p.window.Offers(c); released || room && p.full {

@@ -53,27 +53,28 @@ type logView struct {
 	compactedTo   int64
 }
 
-// configure applies the group's current settings, and returns nil unless the share partition is a loaded queue. It does
-// not use the settings of a request, which can be outdated after a long poll. The caller holds `reading`.
-func (p *Partition) configure() *queueState {
+// configure applies the group's current settings. q is nil if the group has no queue settings, or if an error or the
+// loading of the state prevents deliveries. The settings of a request are not used, because they can be outdated after a
+// long poll. The caller holds `reading`.
+func (p *Partition) configure() (q *queueState, isQueue bool, _ error) {
 	c := p.leader.Config(p.key.Group)
 	if p.queue == nil && !c.Queue.Enabled() {
-		return nil
+		return nil, false, nil
 	}
 	view := logView{rules: c.Queue, readCommitted: c.ReadCommitted, compactedTo: p.replica.Log().CleanedTo()}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.err != nil || p.window == nil {
-		return nil
+		return nil, true, p.err
 	}
 	if index := p.window.SetRules(c.Queue); p.queue == nil || p.queue.Queue != index {
 		p.queue.close()
 		p.queue = p.leader.newQueueState(index, view)
 		p.wake()
 	}
-	q := p.queue
+	q = p.queue
 	if q == nil {
-		return nil
+		return nil, false, nil
 	}
 	compactedInWindow := view.compactedTo != q.view.compactedTo && view.compactedTo > p.window.Start()
 	if compactedInWindow || view.readCommitted != q.view.readCommitted {
@@ -84,7 +85,7 @@ func (p *Partition) configure() *queueState {
 	q.view = view
 	free := p.leader.QueueMemoryBytes/2 - p.leader.queued.Load()*queue.RecordBytes
 	q.limit, q.maxLimit = queue.Window(c.MaxRecords, free), c.MaxRecords
-	return q
+	return q, true, nil
 }
 
 func (l *Leader) newQueueState(index *share.Queue, view logView) *queueState {
@@ -121,11 +122,8 @@ func (q *queueState) removeMember(member string) {
 	}
 }
 
-// nextDue returns the next due time on the monotonic clock, or the zero time. q may be nil.
+// nextDue returns the next due time on the monotonic clock, or the zero time.
 func (q *queueState) nextDue(now time.Time) time.Time {
-	if q == nil {
-		return time.Time{}
-	}
 	due, ok := q.NextDue()
 	if !ok {
 		return time.Time{}

@@ -23,7 +23,8 @@ var (
 )
 
 // TestQueueModel compares a queue with a model that has the state of each record. Members wait in fetches, acknowledge,
-// stall and leave. Writes are delayed or lost, leaders fail, and the log is trimmed and compacted. The test checks:
+// stall and leave. Writes are delayed or lost, leaders fail, settings change, and the log is trimmed and compacted.
+// The test checks:
 //   - order: a record is delivered only after all earlier records with its key are stored as finished;
 //   - no early delivery: not before its due time, the end of its backoff or the end of another member's lock;
 //   - no loss: a record is stored as finished only if it was accepted, given up or removed from the log;
@@ -77,6 +78,7 @@ type model struct {
 	records []*modelRecord
 	workers []*worker
 	paused  bool
+	rebuilt bool // the settings have changed under this leader
 	history []string
 }
 
@@ -136,6 +138,8 @@ func (m *model) step() {
 		m.sleep(m.duration(80))
 	case n < 89:
 		m.replace(w)
+	case n < 91:
+		m.rebuildQueue()
 	case n < 95:
 		m.setPaused(!m.paused && m.chance(2))
 	case n < 97:
@@ -271,6 +275,15 @@ func (m *model) replace(w *worker) {
 	m.workers[slices.Index(m.workers, w)] = next
 }
 
+// rebuildQueue changes a setting that affects no record, which makes the Leader read the window again.
+func (m *model) rebuildQueue() {
+	if m.c.Queue.TimeHeader == "" {
+		m.logf("new settings")
+		m.rebuilt = true
+		m.configure(func(c *Config) { c.Queue.TimeHeader = fmt.Sprint("unused", len(m.history)) })
+	}
+}
+
 func (m *model) setPaused(paused bool) {
 	m.logf("paused: %v", paused)
 	if m.paused = paused; paused {
@@ -284,7 +297,7 @@ func (m *model) setPaused(paused bool) {
 func (m *model) changeLeader() {
 	m.logf("new leader")
 	m.failOver()
-	m.paused, m.workers = false, nil
+	m.paused, m.rebuilt, m.workers = false, false, nil
 	stored := m.store.state()
 	for offset, r := range m.records {
 		b := storedAt(stored, int64(offset))
@@ -426,9 +439,12 @@ func (m *model) checkLiveness(finished []bool) {
 		return
 	}
 	window := 0
-	for offset := range m.records {
+	for offset, r := range m.records {
 		if finished[offset] {
 			continue
+		}
+		if keyUnknown := m.rebuilt && r.missing && r.holder != nil; keyUnknown {
+			return
 		}
 		if window++; window > m.c.MaxRecords {
 			return

@@ -94,16 +94,18 @@ func (r *queueRead) trim(logStart int64) {
 	}
 }
 
-// begin reports whether records can be delivered. A backoff keeps a queue loaded after its members have left, so the
-// group may have been reset since. A queue therefore waits for the result of a new member's check.
+// begin reports whether the member can get records. A backoff keeps a queue loaded after its members have left, so the
+// group may have been reset since. A new member therefore waits for the result of the check.
 func (r *queueRead) begin() bool {
 	r.p.mu.Lock()
 	defer r.p.mu.Unlock()
-	if _, known := r.q.lastDelivery[r.a.Member]; !known {
+	last, known := r.q.lastDelivery[r.a.Member]
+	if !known {
 		r.q.lastDelivery[r.a.Member] = time.Time{}
 	}
 	r.q.Advance(r.a.Now)
-	return !r.p.checking
+	isNew := last.IsZero()
+	return !isNew || !r.p.checking
 }
 
 // readAhead adds the records below end to the window, as far as it has room.
@@ -152,7 +154,9 @@ func (r *queueRead) add(c *chunk.Chunk, from int64) error {
 func (r *queueRead) acquire(response *chunk.Response) error {
 	p, q := r.p, r.q
 	r.applyQuota()
-	for {
+	// Records that were evicted from the cache can each be in a different batch.
+	readLimit := r.bytesRead + readAheadBytes
+	for len(r.a.Acquired) == 0 || r.bytesRead < readLimit {
 		p.mu.Lock()
 		offset, ok := q.Next(r.a)
 		err := p.err
@@ -179,6 +183,7 @@ func (r *queueRead) acquire(response *chunk.Response) error {
 		}
 		p.mu.Unlock()
 	}
+	return nil
 }
 
 // applyQuota limits the member to its share of the free keys.

@@ -180,6 +180,21 @@ func TestBlockedRecordKeepsItsDeliveries(t *testing.T) {
 	})
 }
 
+// A dead letter write that ends without a change must still start the next one.
+func TestDeadLetterAfterOneWhoseRecordWasDeleted(t *testing.T) {
+	testQueue(t, byKey(), func(r *rig, a *member) {
+		r.configure(func(c *Config) { c.DeadLetters = true })
+		r.onLetter = func() { time.Sleep(time.Second) }
+		r.produce("k l l")
+		a.fetch()
+		a.acknowledge(share.Reject, 0)
+		a.acknowledge(share.Reject, 1)
+		_, err := r.replica.DeleteRecordsBefore(1)
+		r.must(err)
+		a.wantAfter(2*time.Second, "2")
+	})
+}
+
 func TestRepeatedlyFailingRecordIsDeliveredAlone(t *testing.T) {
 	testQueue(t, byKey(), func(r *rig, a *member) {
 		r.produce("k l")
@@ -488,6 +503,14 @@ func TestFetchOfABusyMemberIsShort(t *testing.T) {
 		r.produce("l")
 		r.want("the idle member", <-idle, "2")
 		r.want("the busy member", <-busy, "")
+	})
+}
+
+func TestQueueIgnoresMinBytes(t *testing.T) {
+	testQueue(t, byKey(), func(r *rig, a *member) {
+		r.produce("k k")
+		a.minBytes = 1 << 20
+		a.wantAfter(0, "0")
 	})
 }
 

@@ -45,8 +45,12 @@ func (p *Partition) Read(r Read) (Records, error) {
 	p.reading.Lock()
 	defer p.reading.Unlock()
 	a := &share.Acquisition{Member: r.Member, Now: p.leader.Now(), Config: &r.Config.Config, MaxRecords: r.MaxRecords, Exact: r.Exact, BatchSize: r.BatchSize}
-	if q := p.configure(); q != nil {
+	q, isQueue, err := p.configure()
+	if q != nil {
 		return p.readQueue(q, a, r)
+	}
+	if isQueue {
+		return Records{}, err
 	}
 	for {
 		from, ok, err := p.begin(a)

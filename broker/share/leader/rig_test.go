@@ -258,6 +258,7 @@ type member struct {
 	disconnect context.CancelFunc
 	wanted     []Wanted
 	maxRecords int
+	minBytes   int
 	interrupt  chan struct{} // ends a fetch
 }
 
@@ -316,6 +317,7 @@ func (m *member) poll(maxWait time.Duration) <-chan response {
 	f := &Fetch{
 		Read:      Read{Config: m.r.config.Load(), MaxBytes: 50 << 20, MaxRecords: m.maxRecords, BatchSize: m.maxRecords},
 		Deadline:  m.r.Now().Add(maxWait),
+		MinBytes:  m.minBytes,
 		Interrupt: m.interrupt,
 		Replica:   func(Wanted) (*replica.Partition, error) { return m.r.replica, nil },
 	}
