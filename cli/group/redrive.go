@@ -132,6 +132,9 @@ func (o *redriving) send(ctx context.Context, g *letterGroup, plan *redrivePlan)
 		o.c.Printf("Resent %d of %s.\n", sent, terminal.Count(len(plan.send), "record"))
 		return nil
 	})
+	if sendErr != nil && slices.Contains(o.accepted, redrive.Resent) {
+		return sendErr // a repetition would send everything again
+	}
 	if sendErr != nil {
 		cause := o.c.Explain(sendErr)
 		const resume = "To send the rest, repeat the command; it skips the records that were resent."

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// maxLetters bounds the memory of a command. A letter takes a few hundred bytes.
-const maxLetters = 500_000
+// maxLetters bounds the memory of a command. A letter takes about 1 KiB in all steps together.
+const maxLetters = 250_000
 
 // ErrTooMany means that the user must select fewer letters.
 var ErrTooMany = fmt.Errorf("more than %d dead letters match", maxLetters)
