@@ -104,6 +104,7 @@ type Read struct {
 	Records    []queue.Record // all deliverable records below End, by offset
 	// Invisible is set for transaction markers and aborted records, which no leader delivers.
 	Invisible bool
+	Now       time.Time
 }
 
 // Add schedules records until the window is full, and archives the offsets that have none. It returns how many of the
@@ -124,7 +125,11 @@ func (q *Queue) Add(r Read, limit int) (invalidTimes int64) {
 			if q.Full(limit) {
 				return invalidTimes
 			}
-			q.schedule.Add(record, p.phase())
+			var firstDelivery time.Time
+			if p.count > 0 {
+				firstDelivery = r.Now
+			}
+			q.schedule.Add(record, p.phase(), firstDelivery)
 			if record.InvalidTime {
 				invalidTimes++
 			}

@@ -43,7 +43,7 @@ const (
 type entry struct {
 	Record
 	previous, next *entry    // with the same key
-	firstDelivery  time.Time // by this leader
+	firstDelivery  time.Time // see Blocker.AgeMs
 	index          int       // in the heap of its place
 	phase          Phase
 	place          place
@@ -59,9 +59,9 @@ func (e *entry) rank() int64 {
 // Len returns the number of records.
 func (s *Schedule) Len() int { return len(s.entries) }
 
-// Add appends a record. Its offset must be higher than all others.
-func (s *Schedule) Add(r Record, phase Phase) {
-	e := &entry{Record: r, phase: phase}
+// Add appends a record. Its offset must be higher than all others. firstDelivery is zero for a new record.
+func (s *Schedule) Add(r Record, phase Phase, firstDelivery time.Time) {
+	e := &entry{Record: r, phase: phase, firstDelivery: firstDelivery}
 	s.entries = append(s.entries, e)
 	if r.Keyed {
 		if s.newest == nil {

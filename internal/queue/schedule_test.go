@@ -7,7 +7,7 @@ import (
 
 func TestOldestBlockerIsAlwaysListed(t *testing.T) {
 	var s Schedule
-	add := func(key uint64) { s.Add(Record{Offset: int64(s.Len()), Key: key, Keyed: true}, Available) }
+	add := func(key uint64) { s.Add(Record{Offset: int64(s.Len()), Key: key, Keyed: true}, Available, time.Time{}) }
 	add(0)
 	add(0)
 	start := time.Unix(1000, 0)
@@ -26,7 +26,7 @@ func TestOldestBlockerIsAlwaysListed(t *testing.T) {
 
 func TestReadyRecordWaitsAgainIfTheClockStepsBack(t *testing.T) {
 	var s Schedule
-	s.Add(Record{Due: 5000}, Available)
+	s.Add(Record{Due: 5000}, Available, time.Time{})
 	for _, step := range []struct {
 		now   int64
 		ready bool

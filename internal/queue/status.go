@@ -59,7 +59,8 @@ type Blocker struct {
 	Blocked    int    `json:"blocked"`    // later records with the same key in the window
 	Deliveries int    `json:"deliveries"` // including the current one
 	Member     string `json:"member,omitempty"`
-	// AgeMs is the time since this leader first delivered the record, or 0 if it has not.
+	// AgeMs is the time since the record's first delivery, or 0 if there was none. If that was before the share
+	// partition was loaded, it counts from the loading.
 	AgeMs int64 `json:"age_ms"`
 	// WaitMs is the time until a Waiting record becomes ready.
 	WaitMs int64 `json:"wait_ms,omitempty"`

@@ -141,8 +141,9 @@ func (r *queueRead) add(c *chunk.Chunk, from int64) error {
 	if p.err != nil {
 		return p.err
 	}
-	read := share.Read{BatchStart: c.BatchStart, End: c.End, Records: c.Records[first:], Invisible: c.Invisible}
-	invalid := q.Add(read, q.limit)
+	invalid := q.Add(share.Read{
+		BatchStart: c.BatchStart, End: c.End, Records: c.Records[first:], Invisible: c.Invisible, Now: r.a.Now,
+	}, q.limit)
 	q.invalidTimes.add(invalid, r.a.Now)
 	p.leader.InvalidTimes.Add(invalid)
 	q.account()
