@@ -115,8 +115,7 @@ func configCommand(c *call.Call) *cobra.Command {
 			}
 			for _, key := range keys {
 				if !slices.ContainsFunc(found, func(p admin.Property) bool { return p.Name == key }) {
-					return call.Errorf(call.NotFound, "%w", o.suggest(fmt.Errorf("unknown key %q", key), key)).
-						Try("Use --all to list the keys, and blumfeld cluster config set KEY=VALUE to change one.")
+					return o.notDescribed(key)
 				}
 			}
 			var rows []property
@@ -144,6 +143,16 @@ func configCommand(c *call.Call) *cobra.Command {
 		}),
 	})))
 	return cmd
+}
+
+// notDescribed explains a key that DescribeConfigs lacks. It lists some group keys, such as the queue settings, only if
+// they are set.
+func (o *owner) notDescribed(key string) error {
+	if def, known := config.GroupDefs().Lookup(key); known && o.group != "" {
+		return call.Errorf(call.NotFound, "%s is not set for this group; its default is %q", key, def.Default)
+	}
+	return call.Errorf(call.NotFound, "%w", o.suggest(fmt.Errorf("unknown key %q", key), key)).
+		Try("Use --all to list the keys, and blumfeld cluster config set KEY=VALUE to change one.")
 }
 
 func (o *owner) change(ctx context.Context, c *call.Call, a *admin.Client, op kmsg.IncrementalAlterConfigOp, args []string) error {

@@ -85,6 +85,10 @@ func TestQueueSettingsOnEveryPath(t *testing.T) {
 		c.run(0, 1, 2, 3, 4, 5)
 		c.CreateTopic(c.Admin, topic, 1)
 		q := newWorkQueue(c, "share.retry.backoff.ms=1000")
+		err := q.command("cluster config share.delivery.delay.ms --group " + queueGroup)
+		if !strings.Contains(fmt.Sprint(err), "is not set") {
+			t.Errorf("showing a setting that the group lacks: %v", err)
+		}
 		q.setEverywhere("share.retry.backoff.ms", "-1", "at least 0")
 		q.setEverywhere("share.delivery.delay.ms", "604800001", "no more than 604800000")
 		q.setEverywhere("share.retry.backoff.max.ms", "999", "greater than or equal to share.retry.backoff.ms")
