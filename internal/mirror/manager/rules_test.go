@@ -128,8 +128,10 @@ func TestStatusHidesNames(t *testing.T) {
 	s := mirror.Status{
 		Spec: mirror.Spec{Topics: mirror.Patterns{"secret"}}, Topics: []mirror.TopicStatus{{Name: "secret"}, {Name: "open"}}, Problems: notes{{Topic: "secret"}},
 		Extras: mirror.Extras{
-			Groups:  []mirror.Group{{Name: "secret"}, {Name: "g", Offsets: []mirror.GroupOffset{{Topic: "secret"}}}},
-			LeftOut: []mirror.LeftOut{{Topics: []string{"secret"}, Groups: []string{"secret"}}}, Unknowns: notes{{Topic: "secret"}},
+			Groups: []mirror.Group{{Name: "secret"}, {Name: "g", Offsets: []mirror.GroupOffset{{Topic: "secret"}},
+				Queue: mirror.Queue{Settings: map[string]string{"share.delivery.time.header": "secret"}}}},
+			Warnings: notes{{Group: "secret"}, {Group: "g", Text: "secret settings"}},
+			LeftOut:  []mirror.LeftOut{{Topics: []string{"secret"}, Groups: []string{"secret"}}}, Unknowns: notes{{Topic: "secret"}},
 		},
 	}
 	if got := string(encode(visible(s, describer{}))); strings.Contains(got, "secret") || !strings.Contains(got, "open") {
