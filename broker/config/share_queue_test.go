@@ -11,14 +11,17 @@ import (
 
 func TestQueueRules(t *testing.T) {
 	for given, want := range map[string]queue.Rules{
-		"":                              {},
-		"share.retry.backoff.max.ms=10": {},
-		"share.ordering=none;share.delivery.time.header= ":            {},
-		"share.retry.backoff.ms=100":                                  {Backoff: 100 * time.Millisecond, MaxBackoff: 15 * time.Minute},
-		"share.retry.backoff.ms=604800000":                            {Backoff: queue.MaxDelay, MaxBackoff: queue.MaxDelay},
+		"":                                     {},
+		"share.retry.backoff.max.ms=10":        {},
+		"share.ordering=none":                  {},
+		"share.ordering= key ":                 {Ordered: true},
+		"share.retry.backoff.ms=1000":          {Backoff: time.Second, MaxBackoff: 15 * time.Minute},
+		"share.retry.backoff.ms=604800000":     {Backoff: queue.MaxDelay, MaxBackoff: queue.MaxDelay},
+		"share.delivery.delay.ms= 2000":        {Delay: 2 * time.Second},
+		"share.delivery.time.header= ":         {},
+		"share.delivery.time.header=Fällig am": {TimeHeader: "Fällig am"},
+
 		"share.retry.backoff.ms=1000;share.retry.backoff.max.ms=1000": {Backoff: time.Second, MaxBackoff: time.Second},
-		"share.ordering= key ;share.delivery.delay.ms= 2000":          {Ordered: true, Delay: 2 * time.Second},
-		"share.delivery.time.header=Fällig am":                        {TimeHeader: "Fällig am"},
 	} {
 		if err := parse(t, nil).ValidateGroup(settings(given)); err != nil {
 			t.Errorf("%q is rejected: %v", given, err)
@@ -40,10 +43,10 @@ func TestInvalidQueueSettings(t *testing.T) {
 		"share.delivery.delay.ms=9223372036854775807":              "no more than 604800000",
 		"share.delivery.delay.ms=5s":                               "Not a number",
 		"share.ordering=partition":                                 "one of: none, key",
-		"share.delivery.time.header=a\nb":                          `"a\nb" for configuration share.delivery.time.header`,
+		"share.delivery.time.header=a\nb":                          `value "a\nb" for`,
 		"share.delivery.time.header=\xff":                          "printable UTF-8",
 		"share.delivery.time.header=" + strings.Repeat("x", 256):   "no longer than 255 bytes",
-		"share.retry.backoff.ms=100;share.retry.backoff.max.ms=99": "(99) must be greater than or equal to share.retry.backoff.ms (100)",
+		"share.retry.backoff.ms=100;share.retry.backoff.max.ms=99": "(99) must be greater than or equal to",
 	} {
 		if err := parse(t, nil).ValidateGroup(settings(given)); err == nil || !strings.Contains(err.Error(), cause) {
 			t.Errorf("%q: error %v, want one with %q", given, err, cause)

@@ -31,6 +31,9 @@
 // dead_letters_test.go, clients_test.go), and a transaction with no coordinator is eventually ended (hanging_test.go).
 // Clients are directed to the right broker (wrong_broker_test.go, share_leader_test.go, rack_test.go).
 //
+// A queue keeps its key order and due times across failovers, and forgets the records that leave its log
+// (queue_*_test.go).
+//
 // A joined cluster rejects unauthorized nodes, and members can always rejoin (join_test.go, join_crash_test.go,
 // join_members_test.go).
 //

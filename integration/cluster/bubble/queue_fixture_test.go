@@ -155,7 +155,8 @@ func (q *workQueue) getStuck() {
 
 func (q *workQueue) trim(offset int64) {
 	q.T.Helper()
-	out, err := kadm.NewClient(q.Admin).DeleteRecords(q.T.Context(), kadm.Offsets{topic: {0: {Topic: topic, At: offset}}})
+	before := kadm.Offsets{topic: {0: {Topic: topic, At: offset}}}
+	out, err := kadm.NewClient(q.Admin).DeleteRecords(q.T.Context(), before)
 	q.Check(err)
 	q.Check(out.Error())
 }

@@ -167,7 +167,8 @@ func TestQueueWithMorePartitions(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		q := startWorkQueue(t, longBackoff)
 		q.getStuck()
-		in := &kmsg.CreatePartitionsRequest{TimeoutMillis: 5000, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: topic, Count: 2}}}
+		in := &kmsg.CreatePartitionsRequest{TimeoutMillis: 5000}
+		in.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: topic, Count: 2}}
 		_, err := in.RequestWith(t.Context(), q.Admin)
 		q.Check(err)
 		toLast := kgo.BasicConsistentPartitioner(func(string) func(*kgo.Record, int) int {

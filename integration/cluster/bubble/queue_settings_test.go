@@ -23,7 +23,8 @@ import (
 // groupFile writes a cluster file with one setting of the group.
 func (q *workQueue) groupFile(key, value string) string {
 	path := filepath.Join(q.T.TempDir(), "cluster.yaml")
-	q.Check(os.WriteFile(path, fmt.Appendf(nil, "groups:\n  %s:\n    config: {%s: %q}\n", queueGroup, key, value), 0o600))
+	text := fmt.Appendf(nil, "groups:\n  %s:\n    config: {%s: %q}\n", queueGroup, key, value)
+	q.Check(os.WriteFile(path, text, 0o600))
 	return path
 }
 
@@ -65,7 +66,9 @@ func (q *workQueue) setters() map[string]func(key, value string) error {
 		"cluster config set": func(key, value string) error {
 			return q.command(fmt.Sprintf("cluster config set --group %s %s=%s", queueGroup, key, value))
 		},
-		"cluster apply": func(key, value string) error { return q.command("cluster apply --yes " + q.groupFile(key, value)) },
+		"cluster apply": func(key, value string) error {
+			return q.command("cluster apply --yes " + q.groupFile(key, value))
+		},
 	}
 }
 

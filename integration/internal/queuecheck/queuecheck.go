@@ -136,7 +136,8 @@ func (l *Ledger) Complete() error {
 func (l *Ledger) Summary() (string, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	summary := fmt.Sprintf("%d records in order, %d retries, %d of them without a backoff", l.finished, l.retries, l.early)
+	summary := fmt.Sprintf("%d records in order, %d retries, %d of them without a backoff",
+		l.finished, l.retries, l.early)
 	if 2*l.early >= l.retries {
 		return summary, errors.New("the retry backoff had too little effect: " + summary)
 	}

@@ -26,7 +26,8 @@ func TestWrongDeliveries(t *testing.T) {
 		var l Ledger
 		var err error
 		for value := range strings.FieldsSeq(tc.values) {
-			_, err = l.deliver(&kgo.Record{Key: []byte(tc.key), Value: []byte(value), Timestamp: written}, written.Add(tc.after))
+			r := &kgo.Record{Key: []byte(tc.key), Value: []byte(value), Timestamp: written}
+			_, err = l.deliver(r, written.Add(tc.after))
 		}
 		if (err == nil) != (tc.want == "") || (err != nil && !strings.Contains(err.Error(), tc.want)) {
 			t.Errorf("%+v: %v", tc, err)

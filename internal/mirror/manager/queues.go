@@ -34,7 +34,8 @@ func anyTopic(string) bool { return true }
 // compareQueues returns the warnings about a group that has the configuration `here` on this cluster.
 func compareQueues(g mirror.Group, here map[string]string) (all notes) {
 	if g.Queue.Unknown {
-		all.add("queue_unknown", "", "If the source is a Blumfeld cluster, grant the mirror's user DescribeConfigs on the group.",
+		all.add("queue_unknown", "",
+			"If the source is a Blumfeld cluster, grant the mirror's user DescribeConfigs on the group.",
 			"cannot read the configuration of share group %.100q, so any retry backoff, key order or delay "+
 				"that it has on the source may be missing on this cluster", g.Name)
 		return all

@@ -15,8 +15,9 @@ func (v *view) fetchQueues(ctx context.Context, names []string) {
 	for some := range slices.Chunk(names, groupsAtOnce) {
 		in := kmsg.NewPtrDescribeConfigsRequest()
 		for _, name := range some {
-			in.Resources = append(in.Resources,
-				kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name})
+			in.Resources = append(in.Resources, kmsg.DescribeConfigsRequestResource{
+				ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name,
+			})
 			if _, known := v.queues[name]; !known {
 				v.queues[name] = mirror.Queue{Unknown: true}
 			}
