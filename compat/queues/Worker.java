@@ -24,7 +24,8 @@ public record Worker(BufferedReader in, PrintStream out) {
     record Delivery(long offset, int count, long timestamp, byte[] key, byte[] value, List<Header> headers) {
         static Delivery of(ConsumerRecord<byte[], byte[]> r) {
             var headers = Arrays.stream(r.headers().toArray()).map(h -> new Header(h.key(), h.value())).toList();
-            return new Delivery(r.offset(), r.deliveryCount().orElseThrow(), r.timestamp(), r.key(), r.value(), headers);
+            int count = r.deliveryCount().orElseThrow();
+            return new Delivery(r.offset(), count, r.timestamp(), r.key(), r.value(), headers);
         }
     }
 
@@ -45,8 +46,10 @@ public record Worker(BufferedReader in, PrintStream out) {
         Map<String, Object> config = receive(new TypeReference<>() {});
         boolean explicit = config.get("share.acknowledgement.mode").equals("explicit");
         var consumer = new KafkaShareConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer());
-        consumer.setAcknowledgementCommitCallback((offsets, error) -> offsets.values().forEach(
-                acknowledged -> send(Map.of("acknowledged", acknowledged, "error", error == null ? "" : error.toString()))));
+        consumer.setAcknowledgementCommitCallback((offsets, error) -> {
+            String failure = error == null ? "" : error.toString();
+            offsets.values().forEach(acknowledged -> send(Map.of("acknowledged", acknowledged, "error", failure)));
+        });
         consumer.subscribe(List.of("jobs"));
         while (true) {
             List<ConsumerRecord<byte[], byte[]>> records = new ArrayList<>();

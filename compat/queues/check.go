@@ -36,8 +36,13 @@ type history struct {
 	letters    []deadLetter
 }
 
+type errorList []error
+
+func (l *errorList) addf(format string, args ...any) { *l = append(*l, fmt.Errorf(format, args...)) }
+
 func find(jobs []job, offset int64) (job, bool) {
-	i, found := slices.BinarySearchFunc(jobs, offset, func(j job, offset int64) int { return cmp.Compare(j.Offset, offset) })
+	compare := func(j job, offset int64) int { return cmp.Compare(j.Offset, offset) }
+	i, found := slices.BinarySearchFunc(jobs, offset, compare)
 	if !found {
 		return job{}, false
 	}
@@ -51,33 +56,33 @@ func (h history) violations() []error {
 	return slices.Concat(h.wrongRecords(), h.earlyDeliveries(), h.earlyRetries(), h.disorder(), h.wrongLetters())
 }
 
-func (h history) wrongRecords() (errs []error) {
+func (h history) wrongRecords() (errs errorList) {
 	for _, d := range h.deliveries {
 		j, found := find(h.jobs, d.Offset)
 		switch {
 		case !found || !h.visible(j):
-			errs = append(errs, fmt.Errorf("offset %d was delivered, but is aborted or no record", d.Offset))
+			errs.addf("offset %d was delivered, but is aborted or no record", d.Offset)
 		case !d.equal(j.record):
-			errs = append(errs, fmt.Errorf("offset %d was changed: got %.40v, want %.40v", d.Offset, d.record, j.record))
+			errs.addf("offset %d was changed: got %.40v, want %.40v", d.Offset, d.record, j.record)
 		case d.Count < 1 || d.Count > deliveryLimit:
-			errs = append(errs, fmt.Errorf("offset %d has the delivery count %d", d.Offset, d.Count))
+			errs.addf("offset %d has the delivery count %d", d.Offset, d.Count)
 		}
 	}
 	return errs
 }
 
-func (h history) earlyDeliveries() (errs []error) {
+func (h history) earlyDeliveries() (errs errorList) {
 	for _, d := range h.deliveries {
 		j, _ := find(h.jobs, d.Offset)
 		if early := h.dueTime(j).Sub(d.received); early > 0 {
-			errs = append(errs, fmt.Errorf("offset %d was delivered %v before its due time", d.Offset, early))
+			errs.addf("offset %d was delivered %v before its due time", d.Offset, early)
 		}
 	}
 	return errs
 }
 
 // earlyRetries checks the deliveries that follow a confirmed acknowledgement of the same record.
-func (h history) earlyRetries() (errs []error) {
+func (h history) earlyRetries() (errs errorList) {
 	previous := make(map[int64]delivery)
 	for _, d := range h.deliveries {
 		if !d.confirmed {
@@ -91,15 +96,16 @@ func (h history) earlyRetries() (errs []error) {
 		waited, want := d.received.Sub(last.decided), h.backoffAfter(max(last.Count, 1))
 		switch {
 		case last.ack != release:
-			errs = append(errs, fmt.Errorf("offset %d was delivered again after a confirmed %s", d.Offset, last.ack))
+			errs.addf("offset %d was delivered again after a confirmed %s", d.Offset, last.ack)
 		case waited < want:
-			errs = append(errs, fmt.Errorf("offset %d was retried %v after delivery %d, want a backoff of %v", d.Offset, waited, last.Count, want))
+			errs.addf("offset %d was retried %v after delivery %d, want a backoff of %v",
+				d.Offset, waited, last.Count, want)
 		}
 	}
 	return errs
 }
 
-func (h history) disorder() (errs []error) {
+func (h history) disorder() (errs errorList) {
 	if !h.ordered {
 		return nil
 	}
@@ -110,7 +116,7 @@ func (h history) disorder() (errs []error) {
 			continue
 		}
 		if later := newest[string(d.Key)]; later > d.Offset && d.confirmed {
-			errs = append(errs, fmt.Errorf("key %q: offset %d was delivered after its successor %d", d.Key, d.Offset, later))
+			errs.addf("key %q: offset %d was delivered after its successor %d", d.Key, d.Offset, later)
 		}
 		newest[string(d.Key)] = max(newest[string(d.Key)], d.Offset)
 		p, found := predecessors[d.Offset]
@@ -122,7 +128,8 @@ func (h history) disorder() (errs []error) {
 			continue // the suite may not have read the dead letter yet
 		}
 		if !done || at.After(d.received) {
-			errs = append(errs, fmt.Errorf("key %q: offset %d was delivered before its predecessor %d was finished", d.Key, d.Offset, p.Offset))
+			errs.addf("key %q: offset %d was delivered before its predecessor %d was finished",
+				d.Key, d.Offset, p.Offset)
 		}
 	}
 	return errs
@@ -163,16 +170,17 @@ func (h history) finishTimes() map[int64]time.Time {
 	return times
 }
 
-func (h history) wrongLetters() (errs []error) {
+func (h history) wrongLetters() (errs errorList) {
 	for _, l := range h.letters {
 		j, _ := find(h.jobs, l.offset)
 		switch {
 		case !h.visible(j) || !h.deadLetters(j):
-			errs = append(errs, fmt.Errorf("offset %d has an unexpected dead letter", l.offset))
+			errs.addf("offset %d has an unexpected dead letter", l.offset)
 		case !sameBytes(l.key, j.Key) || !sameBytes(l.value, j.Value):
-			errs = append(errs, fmt.Errorf("the dead letter of offset %d has another key or value", l.offset))
+			errs.addf("the dead letter of offset %d has another key or value", l.offset)
 		case !j.invalid && l.deliveries != deliveryLimit:
-			errs = append(errs, fmt.Errorf("offset %d became a dead letter after %d deliveries, want %d", l.offset, l.deliveries, deliveryLimit))
+			errs.addf("offset %d became a dead letter after %d deliveries, want %d",
+				l.offset, l.deliveries, deliveryLimit)
 		}
 	}
 	return errs

@@ -119,28 +119,31 @@ func (c *cluster) properties(m *member) map[string]string {
 		return p
 	}
 	p["ssl.truststore.type"], p["ssl.truststore.location"] = "PEM", authority
-	p["sasl.jaas.config"] = fmt.Sprintf("org.apache.kafka.common.security.scram.ScramLoginModule required username=%q password=%q;",
-		workerUser, c.workerPassword)
+	const module = "org.apache.kafka.common.security.scram.ScramLoginModule"
+	p["sasl.jaas.config"] = fmt.Sprintf("%s required username=%q password=%q;", module, workerUser, c.workerPassword)
 	return p
 }
 
 // addWorkerUser creates a user that may only read the jobs as a member of the groups.
 func (c *cluster) addWorkerUser(ctx context.Context, groups []string) error {
-	user := kadm.UpsertSCRAM{User: workerUser, Mechanism: kadm.ScramSha512, Iterations: 4096, Password: c.workerPassword}
-	altered, err := c.admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{user})
+	altered, err := c.admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{
+		{User: workerUser, Mechanism: kadm.ScramSha512, Iterations: 4096, Password: c.workerPassword},
+	})
 	if err := cmp.Or(err, altered.Error()); err != nil {
 		return err
 	}
-	acls := kadm.NewACLs().Allow("User:" + workerUser).Operations(kadm.OpRead)
-	created, err := c.admin.CreateACLs(ctx, acls.Topics(jobsTopic).Groups(groups...).ResourcePatternType(kadm.ACLPatternLiteral))
+	acls := kadm.NewACLs().Allow("User:" + workerUser).Operations(kadm.OpRead).Topics(jobsTopic).Groups(groups...)
+	created, err := c.admin.CreateACLs(ctx, acls.ResourcePatternType(kadm.ACLPatternLiteral))
 	for _, acl := range created {
 		err = cmp.Or(err, acl.Err)
 	}
 	return err
 }
 
+type topicConfig = kmsg.CreateTopicsRequestTopicConfig
+
 // createTopic creates a topic with one partition, led by the first replica.
-func (c *cluster) createTopic(ctx context.Context, name string, replicas []int32, configs ...kmsg.CreateTopicsRequestTopicConfig) error {
+func (c *cluster) createTopic(ctx context.Context, name string, replicas []int32, configs ...topicConfig) error {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = []kmsg.CreateTopicsRequestTopic{{
 		Topic: name, NumPartitions: -1, ReplicationFactor: -1, Configs: configs,
@@ -154,9 +157,11 @@ func (c *cluster) createTopic(ctx context.Context, name string, replicas []int32
 }
 
 func (c *cluster) configureGroup(ctx context.Context, group string, settings map[string]string) error {
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}
+	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
+	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
 	for name, value := range settings {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
+		setting := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value}
+		resource.Configs = append(resource.Configs, setting)
 	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources = append(req.Resources, resource)

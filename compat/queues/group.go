@@ -18,8 +18,8 @@ type group struct {
 	mu         sync.Mutex
 	jobs       []job // in the order of their offsets
 	deliveries []delivery
-	// Members wait for `producing` to close, so that the offsets of the jobs are known. After pauseAfter deliveries they
-	// wait for `killing`, so that they hold records when the leader is killed.
+	// Members wait for `producing` to close, so that the offsets of the jobs are known. After pauseAfter deliveries
+	// they wait for `killing`, so that they hold records when the leader is killed.
 	producing, killing <-chan struct{}
 	paused             bool
 }
@@ -58,7 +58,7 @@ func (m *member) process(ctx context.Context, polled []delivery) []ackType {
 	return acks
 }
 
-// receive appends deliveries. It returns the index of the first, and a channel that is closed when they may be processed.
+// receive appends deliveries. It returns the index of the first, and the channel to wait for before processing them.
 func (g *group) receive(m *member, polled []delivery) (first int, resume <-chan struct{}) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

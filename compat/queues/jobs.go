@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -73,7 +72,9 @@ func newJob(n int, now time.Time) job {
 	case 4:
 		j.Value = []byte{}
 	case 5, 6, 7:
-		j.Headers = []kgo.RecordHeader{{Key: "trace", Value: fmt.Append(nil, n)}, {Key: "trace"}, {Key: "größe", Value: []byte{0xff}}}
+		j.Headers = []kgo.RecordHeader{
+			{Key: "trace", Value: fmt.Append(nil, n)}, {Key: "trace"}, {Key: "größe", Value: []byte{0xff}},
+		}
 	}
 	if random.IntN(2) == 0 {
 		j.due = time.UnixMilli(now.UnixMilli() + random.Int64N(7000) - 1000)
@@ -95,7 +96,7 @@ func newJob(n int, now time.Time) job {
 		j.failures = 1 + random.IntN(2)
 	}
 	if !j.due.IsZero() {
-		j.Headers = append(j.Headers, kgo.RecordHeader{Key: timeHeader, Value: strconv.AppendInt(nil, j.due.UnixMilli(), 10)})
+		j.Headers = append(j.Headers, kgo.RecordHeader{Key: timeHeader, Value: fmt.Append(nil, j.due.UnixMilli())})
 	}
 	return j
 }
@@ -104,7 +105,8 @@ func newJob(n int, now time.Time) job {
 // a committed one and in an aborted one.
 func produceWave(ctx context.Context, c *cluster, first int) ([]job, error) {
 	codecs := []kgo.CompressionCodec{
-		kgo.ZstdCompression(), kgo.NoCompression(), kgo.GzipCompression(), kgo.Lz4Compression(), kgo.SnappyCompression(),
+		kgo.ZstdCompression(), kgo.NoCompression(), kgo.GzipCompression(),
+		kgo.Lz4Compression(), kgo.SnappyCompression(),
 	}
 	var wave []job
 	for i := range batchesPerWave {

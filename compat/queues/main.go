@@ -22,8 +22,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"blumfeld/compat/report"
 	"blumfeld/integration/process"
 	"blumfeld/integration/wait"
@@ -126,7 +124,7 @@ func (s *suite) configure(ctx context.Context) error {
 	if err := s.cluster.createTopic(ctx, jobsTopic, []int32{1, 2, 3}); err != nil {
 		return err
 	}
-	enabled := kmsg.CreateTopicsRequestTopicConfig{Name: "errors.deadletterqueue.group.enable", Value: new("true")}
+	enabled := topicConfig{Name: "errors.deadletterqueue.group.enable", Value: new("true")}
 	if err := s.cluster.createTopic(ctx, deadLetterTopic, []int32{3, 2, 1}, enabled); err != nil {
 		return err
 	}
@@ -163,7 +161,7 @@ func (s *suite) startClients(ctx context.Context) (_ context.Context, stop func(
 	}
 }
 
-// produceAndKill produces two waves of jobs. The second comes just before the kill, so the new leader inherits its delays.
+// produceAndKill produces two waves of jobs. The new leader inherits the delays of the second.
 func (s *suite) produceAndKill(ctx context.Context) error {
 	// A member that started late could not reveal an early delivery.
 	if err := await(ctx, func() error { return s.cluster.checkAssigned(ctx, s.groupIDs()) }); err != nil {
@@ -229,7 +227,8 @@ func (s *suite) verdict(ctx context.Context, g *group) error {
 	const shown = 5
 	h := g.history(s.letters.of(g.id()))
 	if violations := h.violations(); len(violations) > 0 {
-		return fmt.Errorf("%d violations:\n%w", len(violations), errors.Join(violations[:min(shown, len(violations))]...))
+		first := violations[:min(shown, len(violations))]
+		return fmt.Errorf("%d violations:\n%w", len(violations), errors.Join(first...))
 	}
 	return s.checkComplete(ctx, g, h)
 }
