@@ -31,7 +31,7 @@ LONG_PACKAGES = $(call ADDED_BY,synctests,long)
 SYSTEM_PACKAGES = $(filter-out %/compat/tier %/compat/mirror %/compat/windows,$(call ADDED_BY,,system))
 
 .DEFAULT_GOAL := help
-.PHONY: help build install uninstall install-jars install-wheel install-npm dist cluster image test test-long coverage vulncheck check-all test-system failover race race-core fuzz lint platforms compat bench soak torture update scale scale-cluster
+.PHONY: help build install uninstall install-jars install-wheel install-npm dist cluster image test test-long coverage vulncheck check-all test-system failover race race-core fuzz lint platforms compat bench bench-queues soak torture update scale scale-cluster
 
 help: ## list all targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -135,6 +135,9 @@ compat: ## test with real clients; QUICK=1 skips slow cases; BROKERS=3 starts a 
 
 bench: ## benchmark against Apache Kafka and update docs/reference/performance.md, its chart and the README table; ROWS=groups,start selects rows; needs java and mvn; takes up to 90 minutes
 	go run ./integration/bench -rows "$(ROWS)" -report docs/reference/performance.md -readme README.md
+
+bench-queues: ## benchmark key order in a share group and update docs/reference/performance.md; takes about 15 minutes
+	go run ./integration/bench -queues -report docs/reference/performance.md
 
 scale: ## measure memory, open files, and startup and shutdown time with PARTITIONS=10000, and memory after IDLE=3m; NODES=3 stops one of three nodes; BESIDE=file also measures another binary; needs Linux
 	go test -tags system ./integration/node -count=1 -timeout 45m -v -run '^TestMany$(if $(filter 3,$(NODES)),Replicas,Partitions)$$' -partitions $(PARTITIONS) -replicas $(PARTITIONS) -idle $(IDLE) -beside '$(abspath $(BESIDE))'

@@ -6,6 +6,7 @@
 // A row that measures CPU time also runs on the bare loop (bare.go).
 //
 // With -old-consumers it only compares down-conversion with Kafka 3.9 (old_consumers.go), and prints the table.
+// With -queues it only measures key order in a share group (queues.go), which has its own section in -report.
 //
 // All figures go into the .csv file beside -report, and the chart into the .svg file. In the two pages, only the text between two markers changes
 // (section.go). The files are written after each row, so -rows can finish an interrupted run. They never mix machines or commits.
@@ -45,6 +46,8 @@ type options struct {
 	binary, against string
 	alone           bool
 	oldConsumers    bool
+	queues          bool
+	queueOptions
 }
 
 func main() {
@@ -69,6 +72,9 @@ func main() {
 	flag.StringVar(&o.readme, "readme", "", "write the headlines between the markers of this file, usually README.md")
 	flag.BoolVar(&o.render, "render", false, "measure nothing: draw the tables and the chart again from the CSV file of -report")
 	flag.BoolVar(&o.oldConsumers, "old-consumers", false, "instead of the rows, print the CPU time of down-conversion relative to Apache Kafka 3.9")
+	flag.BoolVar(&o.queues, "queues", false, "instead of the rows, measure key order in a share group")
+	flag.IntVar(&o.rounds, "rounds", 6, "with -queues, the number of runs of each workload")
+	flag.IntVar(&o.window, "window", defaultWindow, "with -queues, the window that a stuck key fills; 200 takes about a minute and 2000 six")
 	flag.Parse()
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -85,6 +91,9 @@ func run(ctx context.Context, o options) error {
 	defer cancel()
 	if o.oldConsumers {
 		return compareOldConsumers(ctx, o)
+	}
+	if o.queues {
+		return measureQueues(ctx, o)
 	}
 	all := rows()
 	chosen, err := choose(all, o.rows)

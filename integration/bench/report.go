@@ -17,14 +17,14 @@ func (o options) beside(extension string) string {
 // read returns the results of earlier runs, and checks that the pages have their markers.
 func (o options) read() (results, error) {
 	if o.readme != "" {
-		if _, err := readSection(o.readme); err != nil {
+		if _, err := mainSection.read(o.readme); err != nil {
 			return results{}, err
 		}
 	}
 	if o.report == "" {
 		return results{}, nil
 	}
-	if _, err := readSection(o.report); err != nil {
+	if _, err := mainSection.read(o.report); err != nil {
 		return results{}, err
 	}
 	return readResults(o.beside(".csv"))
@@ -36,10 +36,10 @@ func (o options) write(r results) (err error) {
 		err = errors.Join(
 			os.WriteFile(o.beside(".csv"), []byte(r.csv()), 0o644),
 			os.WriteFile(o.beside(".svg"), []byte(r.chart(chapters())), 0o644),
-			writeSection(o.report, r.page(chapters(), filepath.Base(o.beside(".svg")))))
+			mainSection.write(o.report, r.page(chapters(), filepath.Base(o.beside(".svg")))))
 	}
 	if o.readme != "" {
-		err = errors.Join(err, writeSection(o.readme, r.readme(rows())))
+		err = errors.Join(err, mainSection.write(o.readme, r.readme(rows())))
 	}
 	return err
 }

@@ -114,9 +114,16 @@ func TestPublishedPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	before, _, after, err := cutSection(string(page))
-	if err != nil || strings.Contains(before+after, "\n|") {
-		t.Errorf("the page has a table that the bench has not written; error: %v", err)
+	prose := string(page)
+	for _, s := range []section{mainSection, queueSection} {
+		before, _, after, err := s.cut(prose)
+		if err != nil {
+			t.Fatal(err)
+		}
+		prose = before + after
+	}
+	if strings.Contains(prose, "\n|") {
+		t.Error("the page has a table that the bench has not written")
 	}
 	if words := len(strings.Fields(regexp.MustCompile(`(?m)^\|.*`).ReplaceAllString(string(page), ""))); words > 1200 {
 		t.Errorf("the page has %d words beside its tables, want at most 1,200", words)

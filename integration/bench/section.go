@@ -6,45 +6,47 @@ import (
 	"strings"
 )
 
-// The bench owns one section of a Markdown file. Two comments mark it. The text around it is written by hand.
-const (
-	sectionBegin = "<!-- begin: written by make bench -->\n"
-	sectionEnd   = "<!-- end: written by make bench -->\n"
-)
+// section is a generated part of a Markdown file, named after the command that writes it. Two comments mark it.
+type section string
 
-// cutSection splits a text at its two markers.
-func cutSection(text string) (before, section, after string, err error) {
-	before, rest, begins := strings.Cut(text, sectionBegin)
-	section, after, ends := strings.Cut(rest, sectionEnd)
+const mainSection, queueSection section = "make bench", "make bench-queues"
+
+func (s section) begin() string { return "<!-- begin: written by " + string(s) + " -->\n" }
+func (s section) end() string   { return "<!-- end: written by " + string(s) + " -->\n" }
+
+// cut splits a text at the section's markers.
+func (s section) cut(text string) (before, content, after string, err error) {
+	before, rest, begins := strings.Cut(text, s.begin())
+	content, after, ends := strings.Cut(rest, s.end())
 	if !begins || !ends {
-		return "", "", "", fmt.Errorf("the markers are missing: %q and %q", sectionBegin, sectionEnd)
+		return "", "", "", fmt.Errorf("the markers are missing: %q and %q", s.begin(), s.end())
 	}
-	return before, section, after, nil
+	return before, content, after, nil
 }
 
-// readSection returns the text between the markers of a file.
-func readSection(file string) (string, error) {
+// read returns the text between the markers of a file.
+func (s section) read(file string) (string, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return "", err
 	}
-	_, section, _, err := cutSection(string(text))
+	_, content, _, err := s.cut(string(text))
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", file, err)
 	}
-	return strings.TrimSpace(section), nil
+	return strings.TrimSpace(content), nil
 }
 
-// writeSection replaces the text between the markers of a file.
-func writeSection(file, section string) error {
+// write replaces the text between the markers of a file.
+func (s section) write(file, content string) error {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	before, _, after, err := cutSection(string(text))
+	before, _, after, err := s.cut(string(text))
 	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
-	text = []byte(before + sectionBegin + "\n" + section + "\n" + sectionEnd + after)
+	text = []byte(before + s.begin() + "\n" + content + "\n" + s.end() + after)
 	return os.WriteFile(file, text, 0o644)
 }

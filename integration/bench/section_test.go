@@ -14,23 +14,23 @@ func TestWriteSection(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	write("before\n" + sectionBegin + "old\n" + sectionEnd + "after\n")
+	write("before\n" + mainSection.begin() + "old\n" + mainSection.end() + "after\n")
 	for _, section := range []string{"first\n", "second\n"} {
-		if err := writeSection(file, section); err != nil {
+		if err := mainSection.write(file, section); err != nil {
 			t.Fatal(err)
 		}
 		text, err := os.ReadFile(file)
-		if want := "before\n" + sectionBegin + "\n" + section + "\n" + sectionEnd + "after\n"; err != nil || string(text) != want {
+		if want := "before\n" + mainSection.begin() + "\n" + section + "\n" + mainSection.end() + "after\n"; err != nil || string(text) != want {
 			t.Errorf("the file has the text %q, want %q; error: %v", text, want, err)
 		}
-		if got, err := readSection(file); err != nil || got+"\n" != section {
-			t.Errorf("readSection returned %q, want %q; error: %v", got, section, err)
+		if got, err := mainSection.read(file); err != nil || got+"\n" != section {
+			t.Errorf("read returned %q, want %q; error: %v", got, section, err)
 		}
 	}
-	for _, text := range []string{"", sectionBegin, sectionEnd, sectionEnd + sectionBegin} {
+	for _, text := range []string{"", mainSection.begin(), mainSection.end(), mainSection.end() + mainSection.begin()} {
 		write(text)
-		if err := writeSection(file, "new\n"); err == nil {
-			t.Errorf("writeSection accepted the text %q, which lacks a marker", text)
+		if err := mainSection.write(file, "new\n"); err == nil {
+			t.Errorf("write accepted the text %q, which lacks a marker", text)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -144,7 +145,7 @@ func acknowledgements(consumers int, period time.Duration) rowWork {
 			return nil, err
 		}
 		group := groupName(0)
-		if err := readFromStart(ctx, b.addr, group); err != nil {
+		if err := configureShareGroup(ctx, b.addr, group); err != nil {
 			return nil, err
 		}
 		members := make([]*sharer, consumers)
@@ -167,13 +168,14 @@ func acknowledgements(consumers int, period time.Duration) rowWork {
 	}
 }
 
-// readFromStart makes a new share group begin with the first record of its topics. By default, a share group begins at the end.
-func readFromStart(ctx context.Context, addr, group string) error {
-	earliest := "earliest"
-	c := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-	c.Name, c.Value = "share.auto.offset.reset", &earliest
+// configureShareGroup applies settings, each key=value, to a new share group, and makes it start at the earliest offset.
+func configureShareGroup(ctx context.Context, addr, group string, settings ...string) error {
 	r := kmsg.NewIncrementalAlterConfigsRequestResource()
-	r.ResourceType, r.ResourceName, r.Configs = kmsg.ConfigResourceTypeGroupConfig, group, append(r.Configs, c)
+	r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
+	for _, setting := range append(settings, "share.auto.offset.reset=earliest") {
+		name, value, _ := strings.Cut(setting, "=")
+		r.Configs = append(r.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
+	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources = append(req.Resources, r)
 	return request(ctx, addr, func(ctx context.Context, cl *kgo.Client) (int16, error) {

@@ -1,0 +1,87 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// queueLine is a figure of a trial, optionally relative to another trial.
+type queueLine struct {
+	trial  string
+	figure figure
+	base   string
+	// target bounds the ratio; 0 for none. A throughput must reach it. A cost misses it only if its whole interval is
+	// above, because equal costs are the best possible result.
+	target float64
+}
+
+func queueLines(window int) []queueLine {
+	filling := fillingTrial(window).name
+	wholeTarget := 0.9
+	if window < defaultWindow {
+		wholeTarget = 0 // workers starve for most of the time
+	}
+	return []queueLine{
+		{sequentialTrial, queueSpeed, "", 0},
+		{unorderedTrial, queueSpeed, sequentialTrial, 0},
+		{orderedTrial, queueSpeed, sequentialTrial, 40},
+		{orderedTrial, queueSpeed, unorderedTrial, 0.8},
+		{untunedTrial, queueSpeed, orderedTrial, 0},
+		{stuckTrial, queueSpeed, orderedTrial, 0.9},
+		{filling, untilStarving, orderedTrial, 0.9},
+		{filling, beforeStarving, orderedTrial, 0.9},
+		{filling, untilFull, orderedTrial, wholeTarget},
+		{orderedLongTrial, queueMemory, orderedTrial, 1},
+		{stuckLongTrial, queueMemory, stuckTrial, 1},
+		{filling, queueMemory, stuckTrial, 0},
+		{blockedTrial, queueCPU, emptyTrial, 0},
+	}
+}
+
+// queueTable returns the Markdown table, and an error that names the missed targets. The trial of each sample is in its
+// `broker` field.
+func queueTable(samples outcome, lines []queueLine) (table string, missed error) {
+	var b strings.Builder
+	writeHead(&b, []string{"Workload", "Metric", "Blumfeld", "Runs", "Relative to", "Ratio (interval)", "Target"})
+	for _, l := range lines {
+		values := samples.values(l.figure, l.trial)
+		ratio, verdict, met := l.compare(samples)
+		value := show(geometricMean(values)) + " " + l.figure.unit
+		writeRow(&b, []string{l.trial, l.figure.name, value, strconv.Itoa(len(values)), l.base, ratio, verdict})
+		if !met {
+			missed = errors.Join(missed, fmt.Errorf("missed: %s, %s relative to %s", l.trial, l.figure.name, l.base))
+		}
+	}
+	return b.String(), missed
+}
+
+func (l queueLine) compare(samples outcome) (ratioText, verdict string, met bool) {
+	if l.base == "" {
+		return "", "", true
+	}
+	baseFigure := l.figure
+	if l.figure.unit == queueSpeed.unit {
+		baseFigure = queueSpeed
+	}
+	ours, theirs := samples.values(l.figure, l.trial), samples.values(baseFigure, l.base)
+	ratio, paired := intervalOf(ours, theirs)
+	ratioText = fmt.Sprintf("%s (%s–%s)", show(ratio.mean), show(ratio.low), show(ratio.high))
+	if !paired {
+		mean := geometricMean(ours) / geometricMean(theirs)
+		ratio, ratioText = interval{mean, mean, mean}, show(mean)
+	}
+	switch {
+	case l.target == 0:
+		return ratioText, "", true
+	case l.figure.direction == higherIsBetter:
+		verdict, met = fmt.Sprintf("at least %v", l.target), ratio.mean >= l.target
+	default:
+		verdict, met = fmt.Sprintf("interval not above %v", l.target), ratio.low <= l.target
+	}
+	if met {
+		return ratioText, verdict + ": met", true
+	}
+	return ratioText, verdict + ": missed", false
+}
