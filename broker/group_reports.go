@@ -19,5 +19,6 @@ func serveGroupReports(deps *api.Deps) {
 		}
 		return grouphistory.Report{History: h, Queue: deps.Shares.Config(group).Queue}, nil, nil
 	}
-	deps.Operations[rpc.DescribeQueue] = queuereport.Reporter{QueuesOf: deps.Shares.QueuesOf, Set: deps.Partitions}.Serve
+	queues := queuereport.Reporter{QueuesOf: deps.Shares.QueuesOf, Set: deps.Partitions}
+	deps.Operations[rpc.DescribeQueue] = queues.Serve
 }

@@ -72,7 +72,8 @@ func (t *topicQueue) add(s queue.Status, rules queue.Rules) {
 func queueFamilies() []family {
 	return []family{
 		{isGauge, "queue_records",
-			"Unfinished records in the windows of the queues that this broker leads: ready, in-flight, waiting or blocked.",
+			"Unfinished records in the windows of the queues that this broker leads: " +
+				"ready, in-flight, waiting or blocked.",
 			[]string{"group", "topic", "state"}, queueRecords},
 		{isGauge, "queue_full_windows",
 			"Partitions whose queue window is full, by the cause that starves the members: stuck_key, hot_key, " +

@@ -24,7 +24,8 @@ func TestQueueSeriesAreBounded(t *testing.T) {
 	q := sumQueues(all, func(string) queue.Rules { return queue.Rules{Ordered: true} }, 2)
 	var got []string
 	for _, sum := range q.byTopic {
-		got = append(got, fmt.Sprintf("%s %s blocked=%d oldest=%d", sum.group, sum.topic, sum.Blocked, sum.oldestPartition))
+		line := fmt.Sprintf("%s %s blocked=%d oldest=%d", sum.group, sum.topic, sum.Blocked, sum.oldestPartition)
+		got = append(got, line)
 	}
 	want := []string{"a t blocked=6 oldest=1", "a u blocked=2 oldest=0", "c u blocked=2 oldest=4"}
 	if !slices.Equal(got, want) || q.omitted != 3 {

@@ -49,7 +49,8 @@ func printBlockers(out *terminal.Terminal, blockers []queuestatus.Blocker) error
 		return nil
 	}
 	out.Printf("\nRecords that block their keys:\n")
-	table := out.Table("topic", "partition", "offset", "blocks", "state", "deliveries", "age", "ready-in", "member", "key")
+	table := out.Table("topic", "partition", "offset", "blocks", "state", "deliveries", "age",
+		"ready-in", "member", "key")
 	for _, b := range blockers {
 		key := ""
 		if b.Key != nil {

@@ -131,7 +131,8 @@ func TestQueueStatusOfAStuckKey(t *testing.T) {
 		c.do("consume jobs --partition 1 --from 1 --count 1 --json").want(0, `"offset":1,`)
 		c.run(describeWorkers("--json")...).want(0, `"queue":\{"settings":\{"share.ordering":"key",`,
 			`"partition":1,"status":"loaded",.*"ready":0,"in_flight":0,"waiting":1,"blocked":3,`,
-			`"offset":1,"state":"waiting","blocked":3,"deliveries":1,[^{]*"stuck":true,"key":\{"text":"[^"]+","size":7\}`)
+			`"offset":1,"state":"waiting","blocked":3,"deliveries":1,[^{]*`+
+				`"stuck":true,"key":\{"text":"[^"]+","size":7\}`)
 		c.wantOnGroupPage(`share.ordering=key`, `href="record\?name=jobs&partition=1&offset=1"`, `\(stuck\)`)
 		if page := c.page(c.brokers[0], "/console/group?name=workers"); !strings.Contains(page, `&lt;b&gt;\x1b[2J`) {
 			t.Errorf("the page does not have the escaped key:\n%s", page)
@@ -184,6 +185,37 @@ func TestQueueStatusNamesHeaderTimes(t *testing.T) {
 	})
 }
 
+func TestQueueStatusNamesExhaustedMemory(t *testing.T) {
+	own(t, true, func(t *testing.T, c *target) {
+		writer := c.writer(c.recordsTopic("jobs", 3))
+		for partition := range int32(3) {
+			c.writeWith(writer, jobsWithKeys(partition, 5000, "a", "b")...)
+		}
+		c.configureWorkers("share.ordering=key share.retry.backoff.ms=600000")
+		c.until(strings.Fields("cluster config set --yes --group workers share.partition.max.record.locks=4000"))
+		c.startWorker(func(*kgo.Record) kgo.AckStatus { return kgo.AckRelease })
+		c.until(describeWorkers(), `is full: the broker's queue memory is exhausted, which reduced it from 4000 to \d+`)
+		c.run("doctor").want(call.Unwell, "Raise the broker's blumfeld.share.queue.memory.bytes")
+		c.wantMetrics(`^blumfeld_queue_full_windows\{cause="memory",group="workers",topic="jobs"\} [1-3]$`)
+	}, "blumfeld.share.queue.memory.bytes=4194304")
+}
+
+func TestQueueStatusFollowsTheLeader(t *testing.T) {
+	own(t, false, func(t *testing.T, c *target) {
+		c.nodes.CreateTopic(c.client(), "jobs", 1)
+		c.writeWith(c.writer("jobs"), jobsWithKeys(0, 3, "bad")...)
+		c.configureWorkers("share.ordering=key share.retry.backoff.ms=600000")
+		c.startWorker(releaseKey("bad"))
+		const blocker = `^jobs +0 +0 +2 +waiting +1 .* "bad"$`
+		c.until(describeWorkers(), blocker)
+
+		c.nodes.Kill(c.nodes.Leader("jobs"))
+		c.until(describeWorkers(), `^jobs +0 +0 +0 +1 +2 +0 +100$`, blocker)
+		wait.Pass(30 * time.Second)
+		c.run("doctor").want(call.Unwell, `stuck at offset 0 of jobs-0`) // the exit code is for the lost broker
+	})
+}
+
 func TestQueueStatusOfHealthyQueues(t *testing.T) {
 	for name, settings := range map[string]string{
 		"backlog":     "share.ordering=key share.retry.backoff.ms=1000",
@@ -229,6 +261,22 @@ func TestQueueStatusReportsDeletedRecords(t *testing.T) {
 	}, "log.retention.check.interval.ms=1000")
 }
 
+func TestQueueStatusReportsRecordsDeletedWithoutMembers(t *testing.T) {
+	eachOwn(t, func(t *testing.T, c *target) {
+		c.writeWith(c.writer(c.recordsTopic("jobs", 1)), jobsWithKeys(0, 7, "k")...)
+		c.configureWorkers("share.delivery.delay.ms=3600000")
+		stop := c.startWorker(acceptAfter(0))
+		c.until(describeWorkers(), `^jobs +0 +0 +0 +7 +0 `)
+		stop()
+		c.until(describeWorkers(), `not loaded$`)
+
+		c.do("topic trim jobs --before 4 --yes").want(0)
+		c.startWorker(acceptAfter(0))
+		c.until(describeWorkers(), `^jobs +0 +0 +0 +3 +0 `, `removed 4 records from jobs-0`)
+		c.diagnoses("!deleted_queue_records")
+	})
+}
+
 func TestQueueStatusReportsInvalidDueTimes(t *testing.T) {
 	eachOwn(t, func(t *testing.T, c *target) {
 		inSeconds := strconv.FormatInt(time.Now().Add(time.Hour).Unix(), 10)
@@ -253,7 +301,8 @@ func TestQueueSettingsOnAnotherKindOfGroup(t *testing.T) {
 		wait.Pass(10 * time.Second)
 		consumer.Close()
 		c.until(describeWorkers(), `^State: +Empty$`)
-		remedy := regexp.MustCompile(`run: blumfeld ([^"]*)`).FindStringSubmatch(c.diagnoses("ignored_queue_settings").out)
+		advice := c.diagnoses("ignored_queue_settings").out
+		remedy := regexp.MustCompile(`run: blumfeld ([^"]*)`).FindStringSubmatch(advice)
 		c.do(remedy[1] + " --yes").want(0)
 		c.diagnoses("")
 	})
@@ -266,7 +315,8 @@ func TestQueueDelayExceedsRetention(t *testing.T) {
 		stop := c.startWorker(acceptAfter(0))
 		c.until(describeWorkers(), `^jobs +0 +0 +0 +1 +0 `)
 		stop() // the findings about settings need no members
-		c.diagnoses("!delay_exceeds_retention").want(call.Unwell, "delay.ms is 2h0m0s, but the topic's retention.ms is 1h0m0s")
+		c.diagnoses("!delay_exceeds_retention").want(call.Unwell,
+			"delay.ms is 2h0m0s, but the topic's retention.ms is 1h0m0s")
 
 		c.configureWorkers("share.delivery.delay.ms=1800000")
 		c.diagnoses("")
@@ -293,7 +343,8 @@ func TestQueueStatusUnknownIsNotZero(t *testing.T) {
 		c.nodes.Check(err)
 		coordinator := c.nodes.Coordinator(c.client(), "workers")
 		partitions := topics["jobs"].Partitions.Sorted()
-		lost := partitions[slices.IndexFunc(partitions, func(p kadm.PartitionDetail) bool { return p.Leader != coordinator })]
+		ledElsewhere := func(p kadm.PartitionDetail) bool { return p.Leader != coordinator }
+		lost := partitions[slices.IndexFunc(partitions, ledElsewhere)]
 		c.nodes.Kill(int(lost.Leader) - 1)
 		unknown := regexp.MustCompile(fmt.Sprintf(`(?m)^jobs +%d( +-){5} +unknown$(?s:.*)^Unknown: `, lost.Partition))
 		wait.For(t, func() error {

@@ -95,14 +95,16 @@ func (j *judge) stuckKey(s queue.Status, fillsWindow bool) {
 	}
 	b := slices.MaxFunc(stuck, func(a, b queue.Blocker) int { return cmp.Compare(a.AgeMs, b.AgeMs) })
 	age := time.Duration(b.AgeMs) * time.Millisecond
-	evidence := fmt.Sprintf("The record was first delivered %s ago and is %s, with a delivery count of %d. It blocks %s.",
+	evidence := fmt.Sprintf("The record is still unfinished after %s. It is %s, has a delivery count of %d, "+
+		"and blocks %s.",
 		span(age), b.State, b.Deliveries, count(b.Blocked, "later record"))
 	if len(stuck) > 1 {
 		evidence += fmt.Sprintf(" At least %d keys of the partition are stuck.", len(stuck))
 	}
 	j.add(fillsWindow || age >= longestBatch, Client{}, Finding{
 		Kind: "stuck_key", Group: s.Group, Topic: s.Topic,
-		Text:     fmt.Sprintf("a key of group %q is stuck at offset %d of %s-%d", s.Group, b.Offset, s.Topic, s.Partition),
+		Text: fmt.Sprintf("a key of group %q is stuck at offset %d of %s-%d",
+			s.Group, b.Offset, s.Topic, s.Partition),
 		Evidence: evidence,
 		Remedy: fmt.Sprintf("Fix the failure, or make the consumer reject the record, which frees its key. "+
 			"To see the record, run: blumfeld consume %s --partition %d --from %d --count 1",
@@ -159,7 +161,8 @@ func (j *judge) invalidDueTimes(s queue.Status) {
 		Kind: "invalid_due_times", Group: s.Group, Topic: s.Topic,
 		Text:     fmt.Sprintf("group %q receives records of topic %q without their intended delay", s.Group, s.Topic),
 		Evidence: queuestatus.ExplainInvalidTimes(s),
-		Remedy: fmt.Sprintf("Write the time header as decimal milliseconds since the Unix epoch, at most %d days ahead. "+
-			"For a fixed delay, check the timestamps that the producer sets.", queue.MaxDelay/(24*time.Hour)),
+		Remedy: fmt.Sprintf("Write the time header as decimal milliseconds since the Unix epoch, "+
+			"at most %d days ahead. For a fixed delay, check the timestamps that the producer sets.",
+			queue.MaxDelay/(24*time.Hour)),
 	})
 }

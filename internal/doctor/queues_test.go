@@ -18,6 +18,7 @@ func TestQueueFindings(t *testing.T) {
 			Counts: counts, Retrying: counts.Waiting, Window: 64, MaxWindow: maxWindow, WindowFull: true, Backlog: 1,
 		}
 	}
+	oldEvents := queue.Status{Deleted: 1, DeletedAgoMs: 301_000, InvalidTimes: 1, InvalidTimeAgoMs: 301_000}
 	for name, c := range map[string]struct {
 		status       queue.Status
 		want, remedy string
@@ -26,7 +27,7 @@ func TestQueueFindings(t *testing.T) {
 		"long stuck":    {stuckFor(300_000), "!stuck_key", "reject the record"},
 		"no memory":     {full(queue.Counts{InFlight: 64}, 2000), "!full_window", "blumfeld.share.queue.memory.bytes"},
 		"outage":        {full(queue.Counts{Waiting: 64}, 64), "!full_window", "release records"},
-		"old events":    {queue.Status{Deleted: 1, DeletedAgoMs: 301_000, InvalidTimes: 1, InvalidTimeAgoMs: 301_000}, "", ""},
+		"old events":    {oldEvents, "", ""},
 	} {
 		c.status.Group, c.status.Topic = "workers", "jobs"
 		g := Group{

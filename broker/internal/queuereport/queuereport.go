@@ -15,7 +15,8 @@ import (
 	"blumfeld/security/acl"
 )
 
-// maxRecordBytes limits the decompression for one key. A larger record hides its own key and the later ones of its batch.
+// maxRecordBytes limits the decompression for one key. No key is reported for a larger record, or for the later
+// records of its batch.
 const maxRecordBytes = 4 << 20
 
 // Reporter reports the queues that one broker leads.

@@ -40,7 +40,8 @@ func TestCauseOf(t *testing.T) {
 			return func(s *queue.Status) { s.Blockers = append(s.Blockers, b) }
 		}
 	}
-	busy, stuck, notDue := blocker(queue.InFlight, 1, 10), blocker(queue.InFlight, 2, 40_000), blocker(queue.Waiting, 0, 0)
+	busy, stuck := blocker(queue.InFlight, 1, 10), blocker(queue.InFlight, 2, 40_000)
+	notDue := blocker(queue.Waiting, 0, 0)
 	dueIn := func(d time.Duration) edit { return func(s *queue.Status) { s.NextDueMs = d.Milliseconds() } }
 	shrunk := func(s *queue.Status) { s.MaxWindow = 2000 }
 	retrying := func(s *queue.Status) { s.Retrying = s.Waiting }

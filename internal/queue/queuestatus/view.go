@@ -49,7 +49,8 @@ func Settings(rules queue.Rules) map[string]string {
 	settings := make(map[string]string)
 	if rules.Backoff > 0 {
 		settings["share.retry.backoff.ms"] = strconv.FormatInt(rules.Backoff.Milliseconds(), 10)
-		settings["share.retry.backoff.max.ms"] = strconv.FormatInt(max(rules.MaxBackoff, rules.Backoff).Milliseconds(), 10)
+		limit := max(rules.MaxBackoff, rules.Backoff)
+		settings["share.retry.backoff.max.ms"] = strconv.FormatInt(limit.Milliseconds(), 10)
 	}
 	if rules.Ordered {
 		settings["share.ordering"] = "key"
