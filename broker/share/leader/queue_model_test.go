@@ -12,6 +12,7 @@ import (
 
 	"blumfeld/broker/replica"
 	"blumfeld/broker/share"
+	"blumfeld/integration/wait"
 	"blumfeld/internal/queue"
 	"blumfeld/logstore"
 	"blumfeld/protocol/batch"
@@ -165,14 +166,14 @@ func (m *model) produceRandom() {
 		}
 		r.invisible = transactional && !commit && m.c.ReadCommitted
 		r.missing = r.invisible
-		record, wait := keyed(r.key), m.c.Queue.Delay
+		record, delay := keyed(r.key), m.c.Queue.Delay
 		if m.c.Queue.TimeHeader != "" && m.chance(3) {
 			requested := m.duration(200)
-			record, wait = dueIn(r.key, requested), max(wait, requested)
+			record, delay = dueIn(r.key, requested), max(delay, requested)
 		}
-		record.Value, r.due = []byte(r.value), time.Now().Add(wait)
+		record.Value, r.due = []byte(r.value), time.Now().Add(delay)
 		records, m.records = append(records, record), append(m.records, r)
-		m.logf("produce %d: key %s, due in %v, missing %v", len(m.records)-1, r.key, wait, r.missing)
+		m.logf("produce %d: key %s, due in %v, missing %v", len(m.records)-1, r.key, delay, r.missing)
 	}
 	if transactional {
 		m.transaction(commit, records...)
@@ -244,7 +245,7 @@ func (m *model) release(r *modelRecord, until time.Time) {
 // sleep passes the time in ticks, so that each delivery is checked against the stored state of its moment.
 func (m *model) sleep(d time.Duration) {
 	for ; d > 0; d -= tick {
-		time.Sleep(tick)
+		wait.Pass(tick)
 		for _, r := range m.records {
 			if r.holder != nil && !r.until.After(time.Now()) {
 				m.release(r, r.until.Add(m.backoff(r)))

@@ -13,6 +13,7 @@ import (
 
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/state"
+	"blumfeld/integration/wait"
 	"blumfeld/internal/lib/clocktest"
 	"blumfeld/internal/lib/heaptest"
 	"blumfeld/internal/queue"
@@ -38,12 +39,12 @@ func (r *rig) want(what string, got, want any) {
 }
 
 // wantAfter checks that a long poll returns these records after exactly this time.
-func (m *member) wantAfter(wait time.Duration, want string) {
+func (m *member) wantAfter(delay time.Duration, want string) {
 	m.r.t.Helper()
 	start := time.Now()
 	got := <-m.poll(queue.Horizon)
 	m.r.want("records", got, want)
-	m.r.want("wait for "+want, got.at.Sub(start), wait)
+	m.r.want("wait for "+want, got.at.Sub(start), delay)
 }
 
 func numbered(from, to int) string {
@@ -77,7 +78,7 @@ func TestNewLeaderRestartsBackoff(t *testing.T) {
 		r.produce("k")
 		a.fetch()
 		a.acknowledge(share.Release, 0)
-		time.Sleep(50 * time.Second)
+		wait.Pass(50 * time.Second)
 		r.failOver()
 		r.join("a").wantAfter(time.Minute, "0x2")
 	})
@@ -96,9 +97,9 @@ func TestBackoffOutlastsMembers(t *testing.T) {
 		}
 		r.failOver()
 		r.want("under a new leader", visit(), "")
-		time.Sleep(59 * time.Second)
+		wait.Pass(59 * time.Second)
 		r.want("during the backoff", visit(), "")
-		time.Sleep(time.Hour)
+		wait.Pass(time.Hour)
 		r.want("share partitions after the backoff", r.Partitions(), 0)
 		r.want("queue memory", r.QueueMemory(), 0)
 		r.want("after the backoff", visit(), "0x2")
@@ -131,7 +132,7 @@ func TestKeyIsFreedWhenSaved(t *testing.T) {
 		r.store.pause()
 		a.acknowledge(share.Accept, 0)
 		waiting := a.poll(time.Hour)
-		time.Sleep(time.Second)
+		wait.Pass(time.Second)
 		r.store.resume()
 		r.want("woken by the write", len(waiting), 1)
 		r.want("after the write", <-waiting, "1")
@@ -169,7 +170,7 @@ func TestNullKeysRunInParallel(t *testing.T) {
 func TestBlockedRecordKeepsItsDeliveries(t *testing.T) {
 	testQueue(t, byKey(), func(r *rig, a *member) {
 		r.configure(func(c *Config) { c.DeadLetters = true })
-		r.onLetter = func() { time.Sleep(time.Second) }
+		r.letterLatency = time.Second
 		r.produce("k k")
 		for range 5 {
 			r.want("the bad record", a.fetch().offsets(), []int64{0})
@@ -184,7 +185,7 @@ func TestBlockedRecordKeepsItsDeliveries(t *testing.T) {
 func TestDeadLetterAfterOneWhoseRecordWasDeleted(t *testing.T) {
 	testQueue(t, byKey(), func(r *rig, a *member) {
 		r.configure(func(c *Config) { c.DeadLetters = true })
-		r.onLetter = func() { time.Sleep(time.Second) }
+		r.letterLatency = time.Second
 		r.produce("k l l")
 		a.fetch()
 		a.acknowledge(share.Reject, 0)
@@ -212,10 +213,10 @@ func TestBlockedQueueDoesNothing(t *testing.T) {
 		r.produce(strings.Repeat("k l ", 2000))
 		a.acknowledge(share.Release, a.fetch().offsets()...)
 		waiting := a.poll(time.Hour)
-		time.Sleep(time.Minute) // the alarm was set for the locks
+		wait.Pass(time.Minute) // the alarm was set for the locks
 		logReads, configReads := r.logReads.Load(), r.configReads.Load()
 		r.want("the rig counts both", logReads > 0 && configReads > 0, true)
-		time.Sleep(58 * time.Minute)
+		wait.Pass(58 * time.Minute)
 		r.want("attempts and alarms during the wait", r.configReads.Load()-configReads, 0)
 		r.want("records", <-waiting, "")
 		r.want("another fetch", a.fetch(), "")
@@ -236,10 +237,10 @@ func TestRetentionFreesKeyAndIsCounted(t *testing.T) {
 	retention := func(c *logstore.Config) { c.RetentionMs, c.SegmentMs = time.Hour.Milliseconds(), 1000 }
 	testQueue(t, queue.Rules{Ordered: true, TimeHeader: timeHeader}, func(r *rig, a *member) {
 		r.append(batch.NewBuilder(), dueIn("k", 24*time.Hour), dueIn("l", 24*time.Hour))
-		time.Sleep(50 * time.Minute)
+		wait.Pass(50 * time.Minute)
 		r.produce("k")
 		waiting := a.poll(48 * time.Hour)
-		time.Sleep(30 * time.Minute)
+		wait.Pass(30 * time.Minute)
 		r.want("before retention", len(waiting), 0)
 		r.applyRetention()
 		r.want("woken by retention", len(waiting), 1)
@@ -268,7 +269,7 @@ func compacted(c *logstore.Config) { c.Compact, c.Delete, c.SegmentMs = true, fa
 func TestCompactionFreesKeyAndTimer(t *testing.T) {
 	testQueue(t, queue.Rules{Ordered: true, TimeHeader: timeHeader}, func(r *rig, a *member) {
 		r.append(batch.NewBuilder(), dueIn("k", time.Hour), keyed("l"), keyed("k"), keyed("l"))
-		time.Sleep(2 * time.Second)
+		wait.Pass(2 * time.Second)
 		r.append(batch.NewBuilder(), dueIn("active segment", 2*time.Hour))
 		r.want("before compaction", a.fetch(), "1")
 		r.compact()
@@ -283,7 +284,7 @@ func TestCompactionFreesKeyAndTimer(t *testing.T) {
 func TestMissingRecordIsSavedBeforeItsSuccessor(t *testing.T) {
 	testQueue(t, byKey(), func(r *rig, a *member) {
 		r.produce("k k")
-		time.Sleep(2 * time.Second)
+		wait.Pass(2 * time.Second)
 		r.produce("l")
 		r.compact()
 		r.store.pause()
@@ -409,8 +410,7 @@ func TestWaitingRecordBlocksItsKey(t *testing.T) {
 		waiting := r.join("b").poll(2 * time.Hour)
 		synctest.Wait()
 		a.acknowledge(share.Accept, 1)
-		time.Sleep(59 * time.Minute)
-		synctest.Wait()
+		wait.Pass(59 * time.Minute)
 		r.want("woken at the successor's due time", len(waiting), 1)
 		r.want("records", <-waiting, "2")
 	})
@@ -423,7 +423,7 @@ func TestFixedDelayDoesNotLimitThroughput(t *testing.T) {
 		delivered := 0
 		start := time.Now()
 		for second := range seconds + 60 {
-			time.Sleep(time.Until(start.Add(time.Duration(second) * time.Second)))
+			wait.Pass(time.Until(start.Add(time.Duration(second) * time.Second)))
 			if second < seconds {
 				r.produce(numbered(0, perSecond))
 			}
@@ -445,7 +445,7 @@ func TestInvalidTimesAreCountedAndDoNotWait(t *testing.T) {
 		r.want("beyond the horizon", a.fetch(), "0")
 		a.acknowledge(share.Accept, 0)
 		r.want("invalid times", []int64{r.InvalidTimes.Load(), r.status().InvalidTimes}, "[1 1]")
-		time.Sleep(queue.MaxDelay/2 - time.Duration(time.Now().Nanosecond()))
+		wait.Pass(queue.MaxDelay/2 - time.Duration(time.Now().Nanosecond()))
 		r.failOver()
 		r.join("a").wantAfter(queue.MaxDelay/2, "1")
 	})
@@ -465,12 +465,12 @@ func TestClockJumps(t *testing.T) {
 		r.want("a due time follows the wall clock, and a backoff does not", a.fetch(), "1")
 		a.acknowledge(share.Accept, 1)
 		jump.Store(int64(-time.Hour))
-		time.Sleep(time.Minute)
+		wait.Pass(time.Minute)
 		r.want("the backoff ends on time", a.fetch(), "0x2")
 		a.acknowledge(share.Accept, 0)
-		time.Sleep(3 * time.Hour)
+		wait.Pass(3 * time.Hour)
 		r.want("never early by the wall clock", a.fetch(), "")
-		time.Sleep(time.Hour)
+		wait.Pass(time.Hour)
 		r.want("due", a.fetch(), "2")
 	})
 }
@@ -494,7 +494,7 @@ func TestFetchOfABusyMemberIsShort(t *testing.T) {
 		r.produce("k k")
 		a.fetch()
 		a.wantAfter(2*time.Millisecond, "")
-		time.Sleep(98 * time.Millisecond)
+		wait.Pass(98 * time.Millisecond)
 		a.wantAfter(50*time.Millisecond, "")
 
 		idle := r.join("b").poll(time.Hour)

@@ -20,6 +20,8 @@ import (
 	"blumfeld/controller"
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
+	"blumfeld/integration/wait"
+	"blumfeld/internal/lib/backoff"
 	"blumfeld/internal/queue"
 	"blumfeld/logstore"
 	"blumfeld/logstore/vfs"
@@ -40,16 +42,16 @@ type rig struct {
 
 	logReads, configReads atomic.Int64
 
-	lettersMu sync.Mutex
-	letters   map[int64]bool // the offsets that have a dead letter
-	onLetter  func()         // called before a dead letter is written
+	lettersMu     sync.Mutex
+	letters       map[int64]bool // the offsets that have a dead letter
+	letterLatency time.Duration
 }
 
 const group = "g"
 
 func newRig(t *testing.T, rules queue.Rules, changeLog ...func(*logstore.Config)) *rig {
 	t.Helper()
-	r := &rig{t: t, store: newGatedStore(), letters: make(map[int64]bool), onLetter: func() {}}
+	r := &rig{t: t, store: newGatedStore(), letters: make(map[int64]bool)}
 	logConfig := logstore.DefaultConfig()
 	logConfig.TimestampAfterMaxMs = math.MaxInt64
 	for _, change := range changeLog {
@@ -155,7 +157,9 @@ func (r *rig) failOver() {
 }
 
 func (r *rig) appendLetters(ctx context.Context, _ string, _ int32, b batch.Batch, _ func()) error {
-	r.onLetter()
+	if !backoff.Sleep(ctx, r.letterLatency) {
+		return ctx.Err()
+	}
 	r.lettersMu.Lock()
 	defer r.lettersMu.Unlock()
 	for letter, err := range b.Records() {
@@ -190,9 +194,9 @@ func keyed(key string) batch.Record {
 const timeHeader = "due"
 
 // dueIn returns a record with a time header.
-func dueIn(key string, wait time.Duration) batch.Record {
+func dueIn(key string, delay time.Duration) batch.Record {
 	record := keyed(key)
-	due := strconv.AppendInt(nil, time.Now().Add(wait).UnixMilli(), 10)
+	due := strconv.AppendInt(nil, time.Now().Add(delay).UnixMilli(), 10)
 	record.Headers = batch.NewHeaders(batch.Header{Key: timeHeader, Value: due})
 	return record
 }
@@ -236,8 +240,7 @@ func (r *rig) compact() {
 func (r *rig) applyRetention() {
 	h := replica.StartHousekeeper(r.set, replica.HousekeeperOptions{Retention: time.Second, Now: time.Now, Logger: r.Logger})
 	defer h.Stop()
-	time.Sleep(time.Second)
-	synctest.Wait()
+	wait.Pass(time.Second)
 }
 
 func (r *rig) status() queue.Status {
