@@ -56,6 +56,8 @@ type Promote struct {
 	Name   string   `json:"name"`
 	Topics []string `json:"topics,omitempty"`
 	Force  bool     `json:"force,omitempty"`
+	// AcceptQueues confirms that share groups may lose their queue settings. Force implies it.
+	AcceptQueues bool `json:"accept_queues,omitempty"`
 }
 
 // Note is something that the user should know. Its texts can come from the source.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/cli/call"
 	"blumfeld/internal/mirror"
@@ -67,7 +68,17 @@ func TestForcedPromotionWarnsOfQueues(t *testing.T) {
 	})
 }
 
-// A share group without queue settings is all that Apache Kafka has.
+func TestPromotionOfQueuesCanBeConfirmed(t *testing.T) {
+	for _, confirmation := range []string{"--yes", "< y"} {
+		t.Run(confirmation, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				p, _ := mirrorStuckQueue(t, func(*workQueue) {})
+				p.shell("mirror promote old "+confirmation, 0, "other queue settings", "Promoted 2 partitions")
+			})
+		})
+	}
+}
+
 func TestMirrorOfPlainShareGroupHasNoQueueWarning(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p, plan := mirrorStuckQueue(t, func(q *workQueue) {
@@ -86,6 +97,13 @@ func TestMirrorWarnsOfUnreadableQueueSettings(t *testing.T) {
 			_, err := kadm.NewClient(q.Admin).CreateACLs(t.Context(), rule)
 			q.Check(err)
 		}, authorizer, "allow.everyone.if.no.acl.found=true")
-		wantQueueWarnings(t, "proof", p.promote(false).Extras, "queue_unknown")
+		wantQueueWarnings(t, "status", p.status().Extras, "queue_unknown")
+
+		p.faults.answer(func(out kmsg.Response) { // like Apache Kafka, which has no queue settings to hide
+			if cluster, ok := out.(*kmsg.DescribeClusterResponse); ok {
+				cluster.UnknownTags = kmsg.Tags{}
+			}
+		})
+		wantQueueWarnings(t, "proof", p.promote(false).Extras)
 	})
 }

@@ -28,6 +28,7 @@ type promotion struct {
 	extras            []mirror.Extras
 	waiting, warnings notes
 	stuck             bool
+	acceptQueues      bool
 	contact           time.Time
 	seen              *survey // before the seal
 	account           mirror.Extras
@@ -57,7 +58,7 @@ func (m *Manager) attempt(ctx context.Context, args mirror.Promote) (mirror.Proo
 	if err != nil {
 		return mirror.Proof{}, err
 	}
-	p := &promotion{m: m, Job: j, named: args.Topics, extras: make([]mirror.Extras, len(m.o.Steps))}
+	p := &promotion{m: m, Job: j, named: args.Topics, acceptQueues: args.AcceptQueues, extras: make([]mirror.Extras, len(m.o.Steps))}
 	var unusable error
 	if j.Force = args.Force; !j.Force && !j.Spec.Paused {
 		if j.Source, unusable = m.o.Open(j.Spec, j.Login); unusable == nil {
@@ -152,6 +153,9 @@ func (p *promotion) cutOver(ctx context.Context) error {
 		return nil
 	}
 	if p.waiting = p.m.runSteps(ctx, p.Job, p.extras, func(s Step) hook { return s.BeforeSeal }); len(p.waiting) > 0 {
+		return nil
+	}
+	if p.checkQueues(); len(p.waiting) > 0 {
 		return nil
 	}
 	if s = p.checkAgain(ctx, s, first); len(p.waiting) > 0 {
@@ -361,6 +365,7 @@ func (p *promotion) proof() mirror.Proof {
 		}
 		proof.Partitions = append(proof.Partitions, cut)
 	}
-	proof.Warnings = slices.Concat(p.warnings, proof.Warnings, p.queueWarnings(proof.Groups, p.includes)).short()
+	queues := p.queueWarnings(proof.Groups, p.includes)
+	proof.Warnings = slices.Concat(p.warnings, proof.Warnings, queues).short()
 	return proof
 }

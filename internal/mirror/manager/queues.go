@@ -29,13 +29,23 @@ func (j *Job) queueWarnings(groups []mirror.Group, includes func(topic string) b
 	return all
 }
 
+// checkQueues stops a promotion that would end or change a group's queue settings, unless the user has accepted that.
+// It uses the settings that the steps have just read.
+func (p *promotion) checkQueues() {
+	warnings := p.queueWarnings(merge(p.extras).Groups, p.includes)
+	differ := slices.ContainsFunc(warnings, func(n mirror.Note) bool { return n.Kind == mirror.KindQueueSettings })
+	if differ && !p.acceptQueues {
+		p.waiting, p.stuck = warnings, true
+	}
+}
+
 func anyTopic(string) bool { return true }
 
 // compareQueues returns the warnings about a group that has the configuration `here` on this cluster.
 func compareQueues(g mirror.Group, here map[string]string) (all notes) {
 	if g.Queue.Unknown {
 		all.add("queue_unknown", "",
-			"If the source is a Blumfeld cluster, grant the mirror's user DescribeConfigs on the group.",
+			"Grant the mirror's user DescribeConfigs on the group.",
 			"cannot read the configuration of share group %.100q, so any retry backoff, key order or delay "+
 				"that it has on the source may be missing on this cluster", g.Name)
 		return all
@@ -53,6 +63,9 @@ func compareQueues(g mirror.Group, here map[string]string) (all notes) {
 			"Before its consumers move, apply the same settings with `blumfeld cluster config set --group`.",
 			"share group %.100q has other queue settings on this cluster, so its retry backoff, key order and delay "+
 				"will end or change; the source has %s", g.Name, strings.Join(settings, ", "))
+	}
+	if g.Skipped != "" { // its start offsets are not copied
+		return all
 	}
 	all.add("queue_repeats", "", "To avoid this, let the group finish its records on the source first.",
 		"share group %.100q resumes at its oldest unfinished record, so the records that it has finished "+

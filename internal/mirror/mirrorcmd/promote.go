@@ -50,33 +50,12 @@ func (o *promotion) run(ctx context.Context, m *client, topics []string) error {
 			return err
 		}
 	}
-	if !o.force && !m.Yes {
-		if err := m.confirmQueues(ctx, topics); err != nil {
-			return err
-		}
-	}
-	promote := func() error { return m.promote(ctx, mirror.Promote{Name: m.name, Topics: topics, Force: o.force}) }
+	request := mirror.Promote{Name: m.name, Topics: topics, Force: o.force, AcceptQueues: m.Yes}
+	promote := func() error { return m.promote(ctx, request) }
 	if o.fence != "" {
 		return m.promoteFenced(ctx, o.fence, topics, promote)
 	}
 	return promote()
-}
-
-// confirmQueues asks before a promotion that would end the retry backoff, key order or delay of a share group.
-func (m *client) confirmQueues(ctx context.Context, topics []string) error {
-	s, err := m.status(ctx)
-	if err != nil {
-		return nil // the promotion retries or reports the error, and its result repeats the warnings
-	}
-	warnings := slices.DeleteFunc(s.Warnings, func(n mirror.Note) bool {
-		return n.Group == "" || (len(topics) > 0 && !mirror.Patterns(topics).Match(n.Topic))
-	})
-	if !has(warnings, mirror.KindQueueSettings) {
-		return nil
-	}
-	return m.Confirm(ctx, "Promote with other queue settings?", func(t *terminal.Terminal) {
-		printNotes(t, "warning", warnings)
-	})
 }
 
 func (o *promotion) print(t *terminal.Terminal, s mirror.Status) {
@@ -132,6 +111,13 @@ func (m *client) promote(ctx context.Context, request mirror.Promote) error {
 			return call.Errorf(call.Incomplete, "the topics are writable, but the source may have data that was not copied").Try("Keep the source until you have verified that nothing is missing.")
 		}
 		return err
+	case has(proof.Waiting, mirror.KindQueueSettings) && !request.AcceptQueues:
+		warn := func(t *terminal.Terminal) { printNotes(t, "warning", proof.Waiting) }
+		if err := m.Confirm(ctx, "Promote with other queue settings?", warn); err != nil {
+			return err
+		}
+		request.AcceptQueues = true
+		return m.promote(ctx, request)
 	}
 	m.Print(proof, func() error { return nil })
 	printNotes(m.Notes(), "PROBLEM", proof.Waiting)

@@ -8,10 +8,14 @@ import (
 
 	"blumfeld/broker/config"
 	"blumfeld/internal/mirror"
+	"blumfeld/protocol"
 )
 
 // fetchQueues reads the queue settings of share groups. They only feed warnings, so a failure does not stop the mirror.
 func (v *view) fetchQueues(ctx context.Context, names []string) {
+	if len(names) == 0 || v.lacksQueues(ctx) {
+		return
+	}
 	for some := range slices.Chunk(names, groupsAtOnce) {
 		in := kmsg.NewPtrDescribeConfigsRequest()
 		for _, name := range some {
@@ -34,7 +38,19 @@ func (v *view) fetchQueues(ctx context.Context, names []string) {
 	}
 }
 
-// queueOf returns the queue settings in a group's configuration. Apache Kafka has none.
+// lacksQueues reports whether the source is known not to be Blumfeld. The mirror then needs no permission for the
+// configurations of its groups.
+func (v *view) lacksQueues(ctx context.Context) bool {
+	in := kmsg.NewPtrDescribeClusterRequest()
+	protocol.AskRelease(in)
+	out, err := in.RequestWith(ctx, v.Source)
+	if err != nil {
+		return mirror.Refused(err)
+	}
+	return protocol.ReleaseIn(out) == ""
+}
+
+// queueOf returns the queue settings in a group's configuration.
 func queueOf(configs []kmsg.DescribeConfigsResponseResourceConfig) (q mirror.Queue) {
 	all := make(map[string]string, len(configs))
 	for _, c := range configs {
