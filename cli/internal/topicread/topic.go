@@ -259,9 +259,23 @@ func (t *Topic) fetchOnce(ctx context.Context, partition int32, from int64) ([]*
 	fetched, next := kgo.ProcessFetchPartition(options, &out.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
 	if fetched.Err == nil && next <= from {
 		if len(out.Topics[0].Partitions[0].RecordBatches) == 0 && fetched.LastStableOffset > from {
-			return nil, fetched.LastStableOffset, nil // compaction has left no batch up to the end of the log
+			// Compaction has left no batch up to the end of the log, unless the offset is in tiered storage.
+			return nil, fetched.LastStableOffset, t.checkLocal(ctx, partition, from)
 		}
 		return nil, 0, kerr.OffsetNotAvailable // the high watermark of a new leader lags
 	}
 	return fetched.Records, next, fetched.Err
+}
+
+// checkLocal returns a retriable error if an offset is only in tiered storage. Apache Kafka returns an empty response
+// when a read from there times out.
+func (t *Topic) checkLocal(ctx context.Context, partition int32, offset int64) error {
+	starts, err := t.Offsets(ctx, []int32{partition}, listoffsets.EarliestLocal)
+	switch {
+	case errors.Is(err, kerr.UnsupportedVersion):
+		return nil // the broker predates tiered storage
+	case err == nil && offset < starts[partition]:
+		return fmt.Errorf("tiered storage returned no records: %w", kerr.RequestTimedOut)
+	}
+	return err
 }

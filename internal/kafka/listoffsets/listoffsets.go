@@ -8,6 +8,8 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 const (
 	Latest   = -1 // the end of a partition
 	Earliest = -2 // its start
+
+	EarliestLocal = -4 // its first offset that is not only in tiered storage (KIP-405)
 )
 
 // Add asks for the first offset of a partition that is not older than the timestamp. Like append, it begins a request if `in` is nil. Add the
