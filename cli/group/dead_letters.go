@@ -190,7 +190,7 @@ func explainObstacle(o redrive.Obstacle) string {
 		redrive.Resent:      "an earlier redrive has sent the record",
 		redrive.Superseded:  "the topic is compacted, and the record would replace a newer value or a deletion",
 		redrive.CopyOnly:    "the original is gone; the dead letter has an unverifiable copy without headers",
-		redrive.Unverified:  "the record at this offset is newer than its dead letter, so it may be another one",
+		redrive.Unverified:  "the dead letter has no copy, and the record at its offset may not be the one that failed",
 		redrive.Gone:        "the original is gone, and the dead letter has no copy",
 		redrive.Uncommitted: "the record's transaction was aborted, or an open transaction hides its outcome",
 		redrive.Foreign:     "the group does not consume this partition, or you may not describe its topic",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -55,6 +56,12 @@ func (g *letterGroup) property(ctx context.Context, key string) (string, error) 
 func (g *letterGroup) Consumes(topic string, partition int32) bool {
 	wanted := admin.Place{Topic: topic, Partition: partition}
 	return slices.ContainsFunc(g.Commits, func(at *admin.Commit) bool { return at.Place == wanted })
+}
+
+// Copies is false if the caller may not describe the group's configuration.
+func (g *letterGroup) Copies(ctx context.Context) bool {
+	value, _ := g.property(ctx, "errors.deadletterqueue.copy.record.enable")
+	return strings.EqualFold(strings.TrimSpace(value), "true")
 }
 
 func (g *letterGroup) Compacted(ctx context.Context, topic string) bool {

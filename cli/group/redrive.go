@@ -117,7 +117,7 @@ func (o *redriving) run(ctx context.Context, a *call.Admin, args []string) error
 }
 
 func (o *redriving) send(ctx context.Context, g *letterGroup, plan *redrivePlan) error {
-	outcomes, sendErr := g.letters.Send(ctx, plan.send)
+	outcomes, sendErr := g.letters.Send(ctx, plan.send, o.accepted)
 	result := o.result(plan, outcomes)
 	err := o.c.Print(result, func() error {
 		sent := 0
@@ -137,7 +137,8 @@ func (o *redriving) send(ctx context.Context, g *letterGroup, plan *redrivePlan)
 	}
 	if sendErr != nil {
 		cause := o.c.Explain(sendErr)
-		const resume = "To send the rest, repeat the command; it skips the records that were resent."
+		const resume = "To send the rest, repeat the command once all replicas are in sync. " +
+			"It then skips the records that were resent, including unconfirmed ones."
 		cause.Remedy = strings.TrimSpace(cause.Remedy + " " + resume)
 		return cause
 	}

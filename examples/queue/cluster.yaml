@@ -11,6 +11,7 @@ groups:
     config:
       share.auto.offset.reset: earliest
       share.ordering: key
+      share.delivery.count.limit: 10
       share.retry.backoff.ms: 1s
       share.retry.backoff.max.ms: 1m
       share.delivery.time.header: deliver-at

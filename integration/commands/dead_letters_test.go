@@ -230,6 +230,7 @@ func TestRedriveWithoutTheOriginal(t *testing.T) {
 		g.forge(g.group, g.topic+":0:2", *pairs("c=3")[0])
 		c.run("topic", "trim", g.topic, "-p", "0", "--before", "2", "-y").want(0)
 		g.list("--json").want(0, `"offset":0,.*"obstacles":\["gone"\].*"record":null`, `\["copy-only"\].*"value":"2"`)
+		g.list("--key", "a").want(0, `key is unknown, such as `+g.topic+`:0:0`)
 		g.redrive("--all", "-y").want(call.Failed, `--include copy-only`)
 		g.wantLog(0, 3, "c=3")
 		g.redrive("--all", "-y", "--include", "copy-only").want(call.Failed, `Skipping 1 record \(gone\)`)
@@ -261,6 +262,31 @@ func TestRedriveKeepsNewerValuesOfACompactedTopic(t *testing.T) {
 		g.list().want(0, `:0:0 .* copy-only,superseded `, `:0:1 .* superseded `, `:0:2 .* - +resent +b`)
 		g.redrive("--key", "a", "-y", "--include", "superseded").want(0)
 		g.wantLog(0, 4, "b=2 a=1")
+	})
+}
+
+func TestRedriveNoticesAValueWrittenAfterThePlan(t *testing.T) {
+	each(t, func(t *testing.T, c *target) {
+		g := c.failingGroup(false, "cleanup.policy=compact")
+		g.writeWith(g.source, pairs("a=1 b=2")...)
+		g.reject(2)
+		answer, answering := io.Pipe()
+		asking := c.start(user{input: answer, terminal: true}, "group", "redrive", g.group, "--all")
+		asking.notes("Resend 2 records?")
+		g.writeWith(g.source, pairs("a=newer")...)
+		io.WriteString(answering, "y\n")
+		asking.wait().want(call.Failed, `Skipping `+g.topic+`:0:0.*superseded`, `Resent 1 of 2`)
+		g.wantLog(0, 2, "a=newer b=2")
+	})
+}
+
+func TestRedriveDistrustsALetterWithoutTheExpectedCopy(t *testing.T) {
+	each(t, func(t *testing.T, c *target) {
+		g := c.failingGroup(true)
+		g.writeWith(g.source, pairs("pay=100")...)
+		g.forge(g.group, g.topic+":0:0", kgo.Record{})
+		g.redrive("--all", "-y").want(call.Failed, `Skipping 1 record \(unverified\)`)
+		g.wantLog(0, 1, "")
 	})
 }
 

@@ -18,13 +18,21 @@ type Client struct {
 	kafka   *kgo.Client
 	timeout time.Duration
 	topics  map[string]*topicread.Topic
-	notef   func(format string, args ...any) // receives warnings and progress messages
+	// histories lets Send read only the records that were appended since Inspect. The keys have offset 0.
+	histories map[Position]*history
+	notef     func(format string, args ...any) // receives warnings and progress messages
 }
 
 // New returns a Client. kafka must have the ProducerOptions, and the caller closes it. The timeout applies to each
 // request, including its retries.
 func New(kafka *kgo.Client, timeout time.Duration, notef func(string, ...any)) *Client {
-	return &Client{kafka: kafka, timeout: timeout, topics: make(map[string]*topicread.Topic), notef: notef}
+	return &Client{
+		kafka:     kafka,
+		timeout:   timeout,
+		topics:    make(map[string]*topicread.Topic),
+		histories: make(map[Position]*history),
+		notef:     notef,
+	}
 }
 
 func (c *Client) topic(ctx context.Context, name string) (*topicread.Topic, error) {

@@ -1,6 +1,7 @@
 package redrive
 
 import (
+	"context"
 	"math"
 	"slices"
 	"strconv"
@@ -42,6 +43,15 @@ func newHistory(letters []*Letter, compacted bool) *history {
 		}
 	}
 	return h
+}
+
+// catchUp observes the records that a log has gained since the last call.
+func (h *history) catchUp(ctx context.Context, l *log) error {
+	if err := l.each(ctx, h.from, h.observe); err != nil {
+		return err
+	}
+	h.from = max(h.from, l.end)
+	return nil
 }
 
 // observe takes the records in order. It always returns true.

@@ -18,6 +18,8 @@ type Sources interface {
 	Consumes(topic string, partition int32) bool
 	// Compacted reports whether a topic may be compacted.
 	Compacted(ctx context.Context, topic string) bool
+	// Copies reports whether the group's dead letters include a copy of the record.
+	Copies(ctx context.Context) bool
 }
 
 // Inspect finds the record and the obstacles of each letter from Scan. It drops further duplicates and, unless key is
@@ -26,13 +28,14 @@ type Sources interface {
 func (c *Client) Inspect(ctx context.Context, letters []*Letter, sources Sources, key []byte) ([]*Letter, error) {
 	var kept []*Letter
 	var firstErr error
+	copies := sources.Copies(ctx)
 	for letters := range ByPartition(letters) {
 		at := letters[0].Source
 		if !sources.Consumes(at.Topic, at.Partition) {
-			kept = append(kept, mark(withKey(letters, key), Foreign)...)
+			kept = append(kept, mark(c.withKey(letters, key), Foreign)...)
 			continue
 		}
-		letters, err := c.inspectPartition(ctx, letters, sources.Compacted(ctx, at.Topic), key)
+		letters, err := c.inspectPartition(ctx, letters, sources.Compacted(ctx, at.Topic), copies, key)
 		if err != nil {
 			mark(letters, Unknown)
 			firstErr = cmp.Or(firstErr, err)
@@ -44,7 +47,7 @@ func (c *Client) Inspect(ctx context.Context, letters []*Letter, sources Sources
 
 // inspectPartition also returns the remaining letters if it fails.
 func (c *Client) inspectPartition(
-	ctx context.Context, letters []*Letter, compacted bool, key []byte,
+	ctx context.Context, letters []*Letter, compacted, copies bool, key []byte,
 ) ([]*Letter, error) {
 	at := letters[0].Source
 	// read_committed would hide the resent records behind an open transaction.
@@ -52,19 +55,20 @@ func (c *Client) inspectPartition(
 	if err != nil {
 		return letters, err
 	}
-	if err := c.findOriginals(ctx, log, letters); err != nil {
+	if err := c.findOriginals(ctx, log, letters, copies); err != nil {
 		return letters, err
 	}
-	letters = withKey(withoutDuplicates(letters), key)
+	letters = c.withKey(withoutDuplicates(letters), key)
 
 	h := newHistory(letters, compacted)
 	if n := log.end - max(h.from, log.start); n > longRead {
 		c.notef("Reading %d offsets of %s:%d to find resent and newer records.\n", n, at.Topic, at.Partition)
 	}
-	return letters, log.each(ctx, h.from, h.observe)
+	c.histories[Position{Topic: at.Topic, Partition: at.Partition}] = h
+	return letters, h.catchUp(ctx, log)
 }
 
-func (c *Client) findOriginals(ctx context.Context, all *log, letters []*Letter) error {
+func (c *Client) findOriginals(ctx context.Context, all *log, letters []*Letter, copies bool) error {
 	committed, err := c.openLog(ctx, all.topic.Name, all.partition, true)
 	if err != nil {
 		return err
@@ -74,7 +78,7 @@ func (c *Client) findOriginals(ctx context.Context, all *log, letters []*Letter)
 		if err != nil {
 			return err
 		}
-		l.compareWith(r)
+		l.compareWith(r, copies)
 		if !l.inLog || !r.Attrs.IsTransactional() {
 			continue
 		}
@@ -91,8 +95,9 @@ func (c *Client) findOriginals(ctx context.Context, all *log, letters []*Letter)
 
 // compareWith decides whether r, the record at the letter's source position or nil, is the one that failed. After a
 // topic was recreated or truncated, it can be another one. A letter has no topic ID or leader epoch, so the only
-// evidence is its copy, or else its time.
-func (l *Letter) compareWith(r *kgo.Record) {
+// evidence is its copy, or else its time. If the group copies records, a letter without a copy may be the work of someone
+// who can write dead letters but cannot read the original.
+func (l *Letter) compareWith(r *kgo.Record, copies bool) {
 	hasCopy := l.hasRecord()
 	switch {
 	case hasCopy && r != nil && contentOf(r) == l.content:
@@ -103,7 +108,8 @@ func (l *Letter) compareWith(r *kgo.Record) {
 		l.add(Gone)
 	default:
 		l.inLog, l.content = true, contentOf(r)
-		if r.Timestamp.After(l.Time) {
+		lacksCopy := copies && l.content != content{}
+		if lacksCopy || r.Timestamp.After(l.Time) {
 			l.add(Unverified)
 		}
 	}
@@ -127,9 +133,13 @@ func withoutDuplicates(letters []*Letter) (kept []*Letter) {
 	return kept
 }
 
-func withKey(letters []*Letter, key []byte) []*Letter {
+// withKey selects among the letters of one partition.
+func (c *Client) withKey(letters []*Letter, key []byte) []*Letter {
 	if key == nil {
 		return letters
+	}
+	if i := slices.IndexFunc(letters, func(l *Letter) bool { return !l.hasRecord() }); i >= 0 {
+		c.notef("warning: --key omits dead letters whose key is unknown, such as %v\n", letters[i].Source)
 	}
 	wanted := hashOf(key)
 	return slices.DeleteFunc(slices.Clone(letters), func(l *Letter) bool { return l.content.key != wanted })

@@ -63,7 +63,7 @@ const (
 	Resent     Obstacle = "resent"     // an earlier redrive has sent the record
 	Superseded Obstacle = "superseded" // the topic is compacted, and the record would replace a newer value
 	CopyOnly   Obstacle = "copy-only"  // the original is gone, but the letter has its key and value
-	Unverified Obstacle = "unverified" // the record at the offset is newer than the letter, which has no copy
+	Unverified Obstacle = "unverified" // the letter has no copy, and that or its time is suspicious
 )
 
 // These obstacles are final.

@@ -58,10 +58,15 @@ func (c *Client) CheckWritable(ctx context.Context, topics []string) error {
 
 // Send produces the records of inspected letters to their source partitions, in order. It continues after a record
 // that the broker rejects, and stops at any other error. Letters without an outcome may then have been written or not.
-func (c *Client) Send(ctx context.Context, letters []*Letter) (map[*Letter]Outcome, error) {
+// It skips a letter that has gained an obstacle since the inspection, unless that is among the accepted ones.
+func (c *Client) Send(ctx context.Context, letters []*Letter, accepted []Obstacle) (map[*Letter]Outcome, error) {
 	s := sender{Client: c, outcomes: make(map[*Letter]Outcome)}
 	for letters := range ByPartition(letters) {
-		err := c.Load(ctx, letters, func(l *Letter, r *kgo.Record) error { return s.add(ctx, l, r) })
+		letters, err := c.stillSendable(ctx, letters, accepted)
+		if err != nil {
+			return s.outcomes, err
+		}
+		err = c.Load(ctx, letters, func(l *Letter, r *kgo.Record) error { return s.add(ctx, l, r) })
 		if err != nil {
 			return s.outcomes, err
 		}
@@ -70,6 +75,28 @@ func (c *Client) Send(ctx context.Context, letters []*Letter) (map[*Letter]Outco
 		}
 	}
 	return s.outcomes, nil
+}
+
+// stillSendable inspects the records that were appended to a partition since Inspect, for example while the user read
+// the plan.
+func (c *Client) stillSendable(ctx context.Context, letters []*Letter, accepted []Obstacle) ([]*Letter, error) {
+	at := letters[0].Source
+	log, err := c.openLog(ctx, at.Topic, at.Partition, false)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.histories[Position{Topic: at.Topic, Partition: at.Partition}].catchUp(ctx, log); err != nil {
+		return nil, err
+	}
+	var sendable []*Letter
+	for _, l := range letters {
+		if l.Sendable(accepted) {
+			sendable = append(sendable, l)
+		} else {
+			c.notef("Skipping %v, which now has the obstacles %v.\n", l.Source, l.Obstacles)
+		}
+	}
+	return sendable, nil
 }
 
 type sender struct {
