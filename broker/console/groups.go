@@ -7,7 +7,6 @@ import (
 	"blumfeld/admin"
 	"blumfeld/internal/clientmetrics"
 	"blumfeld/internal/grouphistory"
-	"blumfeld/internal/queue"
 	"blumfeld/internal/queue/queuestatus"
 	"blumfeld/internal/status/survey"
 	"blumfeld/security/acl"
@@ -20,8 +19,8 @@ type groupRow struct {
 	History *grouphistory.History           // only on the page of the group; the newest event is first
 	Pushed  map[string]clientmetrics.Client // only there, by member id
 
-	QueueSettings []string           // only there; a group of any type can have them
-	Queue         *queuestatus.Queue // only there, and only for a share group with queue settings
+	QueueConfig queuestatus.Config // only there; a group of any type can have them
+	Queue       *queuestatus.Queue // only there, and only for a share group with queue settings
 }
 
 func groupRows(groups []*group) []*groupRow {
@@ -66,21 +65,19 @@ func readGroup(ctx context.Context, v *visit) (any, error) {
 		return nil, err
 	}
 	page := &groupRow{group: g, Pushed: clientmetrics.OfMembers(ctx, v.admin, g)}
-	var rules queue.Rules
-	if page.History, rules, err = survey.GroupHistory(ctx, v.admin, g); err != nil {
+	if page.History, page.QueueConfig, err = survey.GroupHistory(ctx, v.admin, g); err != nil {
 		v.notes = append(v.notes, "The coordinator did not return this group's history and queue settings.")
 	} else if page.History != nil {
 		slices.Reverse(page.History.Events)
 	}
-	v.addQueue(ctx, page, rules)
+	v.addQueue(ctx, page)
 	v.addPastLag(ctx, []*groupRow{page})
 	return page, nil
 }
 
-func (v *visit) addQueue(ctx context.Context, page *groupRow, rules queue.Rules) {
+func (v *visit) addQueue(ctx context.Context, page *groupRow) {
 	var gaps []error
-	page.QueueSettings = queuestatus.SettingList(rules)
-	page.Queue, gaps = survey.Queue(ctx, v.admin, page.group, rules)
+	page.Queue, gaps = survey.Queue(ctx, v.admin, page.group, page.QueueConfig)
 	for _, gap := range gaps {
 		v.note("%s", sentence(gap))
 	}

@@ -17,6 +17,7 @@ import (
 func TestQueueShowsKeysOnlyToReaders(t *testing.T) {
 	s := openSecure(t, kafkatest.Topic("jobs", 1),
 		kafkatest.User("reader", "reader-secret"), kafkatest.Allow("reader", "read", "topic:jobs", "group:workers"),
+		kafkatest.Allow("reader", "describe-configs", "group:workers"),
 		kafkatest.User("viewer", "viewer-secret"), kafkatest.Allow("viewer", "describe", "topic:jobs", "group:workers"))
 	err := admin.New(s.client).Configure(t.Context(), map[admin.Resource][]admin.Operation{
 		{Type: kmsg.ConfigResourceTypeGroupConfig, Name: "workers"}: {
@@ -44,7 +45,7 @@ func TestQueueShowsKeysOnlyToReaders(t *testing.T) {
 	link := regexp.MustCompile(`href="(record\?[^"]*)"`).FindStringSubmatch(reader.get(page))
 	reader.expect(html.UnescapeString(link[1]), "first job")
 
-	viewer.expect(page, "jobs 0 0 0 1 1 0 2,000", "not available jobs 0 0 1 waiting")
+	viewer.expect(page, "settings are hidden", "jobs 0 0 0 1 1 0 2,000", "not available jobs 0 0 1 waiting")
 	if strings.Contains(viewer.get(page), "customer-7") {
 		t.Error("the page shows the key without Read permission")
 	}

@@ -18,6 +18,7 @@ type queues struct {
 type topicQueue struct {
 	group, topic string
 	queue.Counts
+	retrying    int
 	fullWindows map[queuestatus.Cause]int64
 
 	oldest          *queue.Blocker // nil if no key is blocked
@@ -59,6 +60,7 @@ func (t *topicQueue) add(s queue.Status, rules queue.Rules) {
 	t.InFlight += s.InFlight
 	t.Waiting += s.Waiting
 	t.Blocked += s.Blocked
+	t.retrying += s.Retrying
 	if s.WindowFull {
 		t.fullWindows[queuestatus.CauseOf(s, rules)]++
 	}
@@ -75,6 +77,9 @@ func queueFamilies() []family {
 			"Unfinished records in the windows of the queues that this broker leads: " +
 				"ready, in-flight, waiting or blocked.",
 			[]string{"group", "topic", "state"}, queueRecords},
+		{isGauge, "queue_retrying_records",
+			"Waiting records that are in retry backoff. The other waiting records are not due yet.",
+			[]string{"group", "topic"}, retryingRecords},
 		{isGauge, "queue_full_windows",
 			"Partitions whose queue window is full, by the cause that starves the members: stuck_key, hot_key, " +
 				"header_times, backoff or memory. The cause is none for an ordinary backlog or a fixed delay.",
@@ -105,6 +110,12 @@ func queueRecords(s *snapshot, out series) {
 		out.add(int64(t.InFlight), t.group, t.topic, string(queue.InFlight))
 		out.add(int64(t.Waiting), t.group, t.topic, string(queue.Waiting))
 		out.add(int64(t.Blocked), t.group, t.topic, string(queue.Blocked))
+	}
+}
+
+func retryingRecords(s *snapshot, out series) {
+	for _, t := range s.queues.byTopic {
+		out.add(int64(t.retrying), t.group, t.topic)
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"blumfeld/cli/terminal"
 	"blumfeld/internal/clientmetrics"
 	"blumfeld/internal/grouphistory"
-	"blumfeld/internal/queue"
 	"blumfeld/internal/queue/queuestatus"
 	"blumfeld/internal/status/survey"
 )
@@ -30,8 +29,8 @@ type description struct {
 	History *grouphistory.History `json:"history"`         // nil: the broker keeps none
 	Queue   *queuestatus.Queue    `json:"queue,omitempty"` // only for a share group with queue settings
 
-	all   []position
-	rules queue.Rules
+	all         []position
+	queueConfig queuestatus.Config
 }
 
 type member struct {
@@ -103,11 +102,11 @@ func describeCommand(c *call.Call) *cobra.Command {
 					d.Members[i].Pushed = &client
 				}
 			}
-			if d.History, d.rules, err = survey.GroupHistory(ctx, a.Client, g); err != nil {
+			if d.History, d.queueConfig, err = survey.GroupHistory(ctx, a.Client, g); err != nil {
 				c.Notef("warning: %v\n", err) // the rest is complete, so the command succeeds
 			}
 			var gaps []error
-			d.Queue, gaps = survey.Queue(ctx, a.Client, g, d.rules)
+			d.Queue, gaps = survey.Queue(ctx, a.Client, g, d.queueConfig)
 			for _, gap := range gaps {
 				c.Notef("warning: %v\n", gap) // the affected partitions are marked as unknown
 			}
@@ -153,7 +152,7 @@ func (d *description) print(out *terminal.Terminal) error {
 	if records := d.TotalLag - max(d.Lag, 0); records > 0 {
 		table.Row("No commit:", terminal.Count(len(d.Uncommitted), "partition")+" with "+terminal.Count(int64(records), "record")+", included in the lag")
 	}
-	if d.rules.Enabled() {
+	if d.queueConfig.Enabled {
 		table.Row("Settings:", d.queueSettings())
 	}
 	if err := table.Flush(); err != nil {

@@ -10,7 +10,10 @@ import (
 )
 
 func (d *description) queueSettings() string {
-	settings := strings.Join(queuestatus.SettingList(d.rules), " ")
+	settings := strings.Join(d.queueConfig.SettingList(), " ")
+	if d.queueConfig.Hidden() {
+		settings = "hidden without DescribeConfigs permission on the group"
+	}
 	if d.Queue == nil {
 		return settings + " (no effect, because this is not a share group)"
 	}
@@ -25,7 +28,7 @@ func (d *description) printQueue(out *terminal.Terminal) error {
 	out.Printf("\nQueue:\n")
 	table := out.Table("topic", "partition", "ready", "in-flight", "waiting", "blocked", "backlog", "window")
 	for _, p := range d.Queue.Partitions {
-		if p.Status == nil {
+		if p.Assessment == nil {
 			table.Row(p.Topic, p.Partition, "", "", "", "", "", p.Availability.Text())
 			continue
 		}

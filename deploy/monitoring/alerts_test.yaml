@@ -313,6 +313,10 @@ tests:
       - { series: 'blumfeld_group_members{job="k",instance="a",group="delayed"}', values: 1x30 }
       - { series: 'blumfeld_queue_records{job="k",instance="b",group="delayed",topic="t",state="waiting"}', values: 0+5x30 }
       - { series: 'blumfeld_queue_records{job="k",instance="b",group="delayed",topic="t",state="ready"}', values: 0x30 }
+      - { series: 'blumfeld_queue_retrying_records{job="k",instance="b",group="delayed",topic="t"}', values: 0x30 }
+      - { series: 'blumfeld_queue_records{job="k",instance="b",group="g",topic="t",state="waiting"}', values: 0+5x30 }
+      - { series: 'blumfeld_queue_records{job="k",instance="b",group="g",topic="t",state="ready"}', values: 0x30 }
+      - { series: 'blumfeld_queue_retrying_records{job="k",instance="b",group="g",topic="t"}', values: 0+5x30 }
     promql_expr_test:
       - { eval_time: 10m, expr: 'ALERTS{alertname="BlumfeldGroupStalled",alertstate="firing"}' }
       - eval_time: 20m
@@ -374,7 +378,7 @@ tests:
   - name: BlumfeldQueueWindowFull
     interval: 1m
     input_series:
-      - { series: 'blumfeld_queue_full_windows{job="k",instance="a",group="g",topic="t",cause="hot_key"}', values: 1x20 }
+      - { series: 'blumfeld_queue_full_windows{job="k",instance="a",group="g",topic="t",cause="hot_key"}', values: 1x7 stale 1x12 }
       - { series: 'blumfeld_queue_full_windows{job="k",instance="a",group="h",topic="t",cause="none"}', values: 1x20 }
     promql_expr_test:
       - { eval_time: 14m, expr: 'ALERTS{alertname="BlumfeldQueueWindowFull",alertstate="firing"}' }

@@ -140,6 +140,7 @@ func TestQueueStatusOfAStuckKey(t *testing.T) {
 		c.wantMetrics(`^blumfeld_queue_records\{group="workers",state="blocked",topic="jobs"\} 3$`,
 			`^blumfeld_queue_oldest_blocker_offset\{group="workers",partition="1",topic="jobs"\} 1$`,
 			`^blumfeld_queue_oldest_blocker_age_seconds\{group="workers",topic="jobs"\} [3-5]\d`,
+			`^blumfeld_queue_retrying_records\{group="workers",topic="jobs"\} 1$`,
 			`^blumfeld_queue_memory_bytes [1-9]`, `^blumfeld_queue_memory_limit_bytes 1.34`)
 
 		c.writeWith(writer, jobsWithKeys(1, 300, "good", key)...)
@@ -177,7 +178,7 @@ func TestQueueStatusNamesHeaderTimes(t *testing.T) {
 		c.diagnoses("")
 
 		c.writeWith(writer, slices.Concat(jobsDueAt(10, inAnHour), jobsWithKeys(0, 5, "due now"))...)
-		const cause = `is full: its records are waiting for the times in their "due" header, and the next is due in 59m`
+		const cause = `is full: its records are waiting for the times in their headers, and the next is due in 59m`
 		c.until(describeWorkers(), `^jobs +0 +0 +0 +100 +0 +5 +100 \(full\)$`, cause, `holds back 5 records`)
 		c.diagnoses("full_window")
 		c.run("doctor").want(0, cause, "separate topic")
@@ -388,6 +389,17 @@ func TestQueueStatusObeysACLs(t *testing.T) {
 		if out += g.diagnoses("stuck_key", alice...).out; strings.Contains(out, "secret") {
 			t.Errorf("alice sees the key without Read permission:\n%s", out)
 		}
+
+		if strings.Contains(out, "600000") || !strings.Contains(out, "hidden without DescribeConfigs") {
+			t.Errorf("the settings are not hidden without DescribeConfigs permission:\n%s", out)
+		}
+
+		g.do("topic alter jobs retention.ms=30m --yes").want(0)
+		g.do("acl add alice describe-configs group:workers").want(0)
+		g.until(describeWorkers(alice...), `^Settings: .*share.retry.backoff.ms=600000$`)
+		g.diagnoses("stuck_key", alice...).want(0, "requires DescribeConfigs permission")
+		g.do("acl add alice describe-configs topic:jobs").want(0)
+		g.diagnoses("delay_exceeds_retention stuck_key", alice...)
 
 		g.do("acl add alice read topic:jobs").want(0)
 		g.until(describeWorkers(alice...), `waiting .* "secret"$`)

@@ -7,7 +7,7 @@ import (
 	"blumfeld/admin"
 	"blumfeld/internal/clientmetrics"
 	"blumfeld/internal/grouphistory"
-	"blumfeld/internal/queue"
+	"blumfeld/internal/queue/queuestatus"
 )
 
 // DefaultSince is how long an event counts.
@@ -41,8 +41,8 @@ type Report struct {
 
 	Measured []clientmetrics.Client `json:",omitempty"` // see Weight
 
-	Queues        []queue.Status `json:",omitempty"` // of the partitions that the broker leads
-	SkippedQueues int            `json:",omitempty"` // partitions beyond the limit
+	Queues        []queuestatus.Assessment `json:",omitempty"` // of the partitions that the broker leads
+	SkippedQueues int                      `json:",omitempty"` // partitions beyond the limit
 }
 
 // Moment is a time relative to its report, so it is not positive. Moments of brokers compare even if their clocks differ.
@@ -56,10 +56,12 @@ type Group struct {
 }
 
 // QueueSettings determine how long a group can keep a record waiting, and how long the record exists.
+// Each value requires DescribeConfigs permission on its group or topic.
 type QueueSettings struct {
-	Rules         queue.Rules
+	queuestatus.Config
 	MaxDeliveries int
 	RetentionMs   map[string]int64 // of the group's topics whose records expire
+	HiddenTopics  bool             // the retention of some topics is omitted
 }
 
 // Commit is the position of a group in a partition.

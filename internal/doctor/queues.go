@@ -15,44 +15,40 @@ import (
 
 // queues diagnoses the groups with queue settings. The coordinator reports the settings, and the leaders the status.
 func (j *judge) queues() {
-	rules := make(map[string]queue.Rules)
 	for _, g := range j.groups {
 		if g.Queue == nil {
 			continue
 		}
-		if !strings.EqualFold(g.Type, admin.ShareGroup) {
-			j.ignoredQueueSettings(g)
-			continue
+		if g.Queue.Hidden() || g.Queue.HiddenTopics {
+			j.lacks("the settings of some queues: requires DescribeConfigs permission on their groups and topics")
 		}
-		rules[g.ID] = g.Queue.Rules
-		j.delayBeyondRetention(g)
+		if strings.EqualFold(g.Type, admin.ShareGroup) {
+			j.delayBeyondRetention(g)
+		} else if !g.Queue.Hidden() {
+			j.ignoredQueueSettings(g)
+		}
 	}
 
 	for _, r := range j.Reports {
 		if r.SkippedQueues > 0 {
 			j.lacks("%s on broker %d: too many to report", count(r.SkippedQueues, "queue partition"), r.Node)
 		}
-		for _, s := range r.Queues {
-			j.lostQueueRecords(s)
-			j.invalidDueTimes(s)
-			groupRules, known := rules[s.Group]
-			if !known { // the coordinator did not report, which is listed as unchecked
-				j.stuckKey(s, false)
-				continue
-			}
-			j.stuckKey(s, queuestatus.CauseOf(s, groupRules) == queuestatus.StuckKey)
-			j.fullWindow(s, groupRules)
+		for _, a := range r.Queues {
+			j.lostQueueRecords(a.Status)
+			j.invalidDueTimes(a.Status)
+			j.stuckKey(a.Status, a.Cause == queuestatus.StuckKey)
+			j.fullWindow(a)
 		}
 	}
 }
 
 func (j *judge) ignoredQueueSettings(g group) {
-	names := slices.Sorted(maps.Keys(queuestatus.Settings(g.Queue.Rules)))
+	names := slices.Sorted(maps.Keys(g.Queue.Settings()))
 	j.add(len(g.Members) > 0, Client{}, Finding{
 		Kind: "ignored_queue_settings", Group: g.ID,
 		Text: fmt.Sprintf("the queue settings of group %q have no effect, because it is not a share group", g.ID),
 		Evidence: fmt.Sprintf("It is a %s group with %s.",
-			strings.ToLower(g.Type), strings.Join(queuestatus.SettingList(g.Queue.Rules), ", ")),
+			strings.ToLower(g.Type), strings.Join(g.Queue.SettingList(), ", ")),
 		Remedy: fmt.Sprintf("Use a share consumer, or run: blumfeld cluster config unset --group %s %s",
 			operand(g.ID, "GROUP"), strings.Join(names, " ")),
 	})
@@ -112,11 +108,11 @@ func (j *judge) stuckKey(s queue.Status, fillsWindow bool) {
 	})
 }
 
-func (j *judge) fullWindow(s queue.Status, rules queue.Rules) {
+func (j *judge) fullWindow(s queuestatus.Assessment) {
 	const widen = "A larger share.partition.max.record.locks only postpones this."
 	var problem bool
 	var remedy string
-	switch queuestatus.CauseOf(s, rules) {
+	switch s.Cause {
 	case queuestatus.NotStarved:
 		return
 	case queuestatus.StuckKey:
@@ -136,7 +132,7 @@ func (j *judge) fullWindow(s queue.Status, rules queue.Rules) {
 	j.add(problem, Client{}, Finding{
 		Kind: "full_window", Group: s.Group, Topic: s.Topic,
 		Text:     fmt.Sprintf("a full window keeps records of topic %q from group %q", s.Topic, s.Group),
-		Evidence: queuestatus.Explain(s, rules),
+		Evidence: s.Explain(),
 		Remedy:   remedy,
 	})
 }

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"blumfeld/internal/grouphistory"
 	"blumfeld/internal/queue"
+	"blumfeld/internal/queue/queuestatus"
 )
 
 // integration/commands tests the other findings against a broker.
@@ -30,11 +30,8 @@ func TestQueueFindings(t *testing.T) {
 		"old events":    {oldEvents, "", ""},
 	} {
 		c.status.Group, c.status.Topic = "workers", "jobs"
-		g := Group{
-			Group: grouphistory.Group{ID: "workers", Type: "share"},
-			Queue: &QueueSettings{Rules: queue.Rules{Ordered: true}},
-		}
-		reports := []Report{{Groups: []Group{g}}, {Queues: []queue.Status{c.status}}}
+		a := queuestatus.Assess(c.status, queue.Rules{Ordered: true})
+		reports := []Report{{Queues: []queuestatus.Assessment{a}}}
 		d := Diagnose(Facts{Since: DefaultSince, Reports: reports}, nil)
 		var kinds, remedies string
 		for _, f := range d.Problems {

@@ -22,20 +22,26 @@ const maxRecordBytes = 4 << 20
 // Reporter reports the queues that one broker leads.
 type Reporter struct {
 	QueuesOf func(group string) []queue.Status
+	RulesOf  func(group string) queue.Rules
 	Set      *replica.Set
 }
 
 // Serve is the handler of rpc.DescribeQueue. The operation's rule has already checked Describe on the group.
 func (r Reporter) Serve(_ context.Context, c rpc.Call, rights rpc.Rights) (any, []byte, error) {
+	group := string(c.Data)
 	hidden := func(s queue.Status) bool { return !rights.May(acl.Describe, acl.Topic(s.Topic)) }
-	partitions := slices.DeleteFunc(r.QueuesOf(string(c.Data)), hidden)
-	blockers := queuestatus.TopBlockers(partitions)
-	for i, b := range blockers {
+	partitions := slices.DeleteFunc(r.QueuesOf(group), hidden)
+	report := queuestatus.Report{Blockers: queuestatus.TopBlockers(partitions)}
+	rules := r.RulesOf(group)
+	for _, s := range partitions {
+		report.Partitions = append(report.Partitions, queuestatus.Assess(s, rules))
+	}
+	for i, b := range report.Blockers {
 		if rights.May(acl.Read, acl.Topic(b.Topic)) {
-			blockers[i].Key = r.readKey(b)
+			report.Blockers[i].Key = r.readKey(b)
 		}
 	}
-	return queuestatus.Report{Partitions: partitions, Blockers: blockers}, nil, nil
+	return report, nil, nil
 }
 
 // readKey reads the log, because a queue keeps only the hashes of keys. It returns nil if the record is unavailable:

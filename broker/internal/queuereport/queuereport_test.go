@@ -27,6 +27,7 @@ func TestReportHasOnlyDescribableTopics(t *testing.T) {
 			{Group: group, Topic: "hidden", Blockers: blockers}, {Group: group, Topic: "visible", Blockers: blockers},
 		}
 	}}
+	r.RulesOf = func(string) queue.Rules { return queue.Rules{Ordered: true} }
 	result, _, err := r.Serve(t.Context(), rpc.New(rpc.DescribeQueue, 0, nil, []byte("g")), describer{topic: "visible"})
 	if err != nil {
 		t.Fatal(err)

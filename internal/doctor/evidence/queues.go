@@ -8,6 +8,7 @@ import (
 	"blumfeld/internal/doctor"
 	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/queue"
+	"blumfeld/internal/queue/queuestatus"
 	"blumfeld/security/acl"
 )
 
@@ -29,12 +30,15 @@ func (p Reporter) addQueues(r *doctor.Report, rights rpc.Rights) {
 	all := slices.DeleteFunc(p.Queues.Statuses(), func(s queue.Status) bool {
 		return !rights.May(acl.Describe, acl.Group(s.Group)) || !rights.May(acl.Describe, acl.Topic(s.Topic))
 	})
-	r.Queues = all[:min(len(all), maxQueues)]
+	for _, s := range all[:min(len(all), maxQueues)] {
+		rules, _ := p.Queues.Settings(s.Group)
+		r.Queues = append(r.Queues, queuestatus.Assess(s, rules))
+	}
 	r.SkippedQueues = len(all) - len(r.Queues)
 }
 
 // queueSettings returns nil for a group without queue settings.
-func (p Reporter) queueSettings(g group.Summary, hidden func(topic string) bool) *doctor.QueueSettings {
+func (p Reporter) queueSettings(g group.Summary, rights rpc.Rights) *doctor.QueueSettings {
 	if p.Queues == nil {
 		return nil
 	}
@@ -42,11 +46,21 @@ func (p Reporter) queueSettings(g group.Summary, hidden func(topic string) bool)
 	if !rules.Enabled() {
 		return nil
 	}
-	s := &doctor.QueueSettings{Rules: rules, MaxDeliveries: maxDeliveries, RetentionMs: make(map[string]int64)}
+	visible := rights.May(acl.DescribeConfigs, acl.Group(g.Group))
+	s := &doctor.QueueSettings{Config: queuestatus.NewConfig(rules, visible)}
+	if s.Hidden() {
+		return s
+	}
+	s.MaxDeliveries = maxDeliveries
+	s.RetentionMs = make(map[string]int64)
 	image := p.Set.Image()
 	for id := range g.Shares {
 		t, ok := image.TopicByID(id)
-		if !ok || hidden(t.Name) {
+		if !ok || !rights.May(acl.Describe, acl.Topic(t.Name)) {
+			continue
+		}
+		if !rights.May(acl.DescribeConfigs, acl.Topic(t.Name)) {
+			s.HiddenTopics = true
 			continue
 		}
 		if ms := p.Queues.RetentionMs(t); ms >= 0 {

@@ -159,7 +159,7 @@ func (p Reporter) addGroups(r *doctor.Report, rights rpc.Rights) {
 			continue
 		}
 		g := doctor.Group{Group: observed, Offsets: make(map[string]map[int32]doctor.Commit)}
-		g.Queue = p.queueSettings(listed, hidden)
+		g.Queue = p.queueSettings(listed, rights)
 		g.Events = slices.DeleteFunc(g.Events, func(e grouphistory.Event) bool { return e.MemberID == "" || e.Kind == grouphistory.Rebalance })
 		for i, e := range g.Events {
 			if e.Reason != "" && !e.SaysSlow() {

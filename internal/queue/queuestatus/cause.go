@@ -51,13 +51,14 @@ func CauseOf(s queue.Status, rules queue.Rules) Cause {
 
 	hasHotKey := len(s.Blockers) > 0 && 100*(s.Blockers[0].Blocked+1) >= hotKeyPercent*unfinished
 	notDue := s.Waiting - s.Retrying
-	waitsForTime := notDue > s.InFlight+s.Retrying || (hasHotKey && isNotDue(s.Blockers[0]))
+	mostlyNotDue := notDue > s.InFlight+s.Retrying
+	hotKeyNotDue := hasHotKey && isNotDue(s.Blockers[0])
 	// Behind records that wait for a fixed delay, no record is due either.
 	explainedByDelay := rules.TimeHeader == "" || (rules.Delay > 0 && s.NextDueMs <= rules.Delay.Milliseconds())
 	switch {
-	case waitsForTime && explainedByDelay:
+	case (mostlyNotDue || hotKeyNotDue) && explainedByDelay:
 		return NotStarved
-	case waitsForTime:
+	case hotKeyNotDue || (mostlyNotDue && !hasHotKey):
 		return HeaderTimes
 	case s.Window < s.MaxWindow:
 		return Memory
@@ -82,26 +83,41 @@ func stuckKeys(s queue.Status) (stuck []queue.Blocker, records int) {
 	return stuck, records
 }
 
-// Explain describes the result of CauseOf in a sentence, or returns "" for NotStarved.
-func Explain(s queue.Status, rules queue.Rules) string {
-	var reason string
-	switch CauseOf(s, rules) {
+// Assessment is a status with its cause. The leader makes it, because tools may not be permitted to read the rules.
+type Assessment struct {
+	queue.Status
+	Cause Cause `json:"cause,omitempty"`
+}
+
+// Assess returns the assessment of a status.
+func Assess(s queue.Status, rules queue.Rules) Assessment {
+	return Assessment{Status: s, Cause: CauseOf(s, rules)}
+}
+
+// Explain describes the cause in a sentence, or returns "" for NotStarved.
+func (a Assessment) Explain() string {
+	s := a.Status
+	reason := string(a.Cause) // for a cause that only a newer broker knows
+	switch a.Cause {
 	case NotStarved:
 		return ""
 	case StuckKey:
 		stuck, held := stuckKeys(s)
-		reason = fmt.Sprintf("the record at offset %d is stuck, and its key has %s in the window",
-			stuck[0].Offset, records(held))
-		if len(stuck) > 1 {
+		if len(stuck) == 1 {
+			reason = fmt.Sprintf("the record at offset %d is stuck, and its key has %s in the window",
+				stuck[0].Offset, records(held))
+		} else if len(stuck) > 1 {
 			reason = fmt.Sprintf("%d keys are stuck, such as the key of offset %d, and they have %s in the window",
 				len(stuck), stuck[0].Offset, records(held))
 		}
 	case HotKey:
-		reason = fmt.Sprintf("one key's backlog fills it, with %s behind offset %d",
-			records(s.Blockers[0].Blocked), s.Blockers[0].Offset)
+		if len(s.Blockers) > 0 {
+			reason = fmt.Sprintf("one key's backlog fills it, with %s behind offset %d",
+				records(s.Blockers[0].Blocked), s.Blockers[0].Offset)
+		}
 	case HeaderTimes:
-		reason = fmt.Sprintf("its records are waiting for the times in their %q header, and the next is due in %s",
-			rules.TimeHeader, Duration(s.NextDueMs))
+		reason = "its records are waiting for the times in their headers, and the next is due in " +
+			Duration(s.NextDueMs)
 	case Backoff:
 		reason = fmt.Sprintf("it holds %s in retry backoff after a failed delivery", records(s.Retrying))
 	case Memory:

@@ -69,7 +69,8 @@ func TestCauseOf(t *testing.T) {
 		{"fixed delay, no memory", delay, []edit{counts(0, 0, 100, 0), shrunk}, NotStarved, ""},
 		{"fixed delay, unused header", both, []edit{counts(0, 0, 100, 0), dueIn(time.Minute)}, NotStarved, ""},
 		{"header beyond the delay", both, []edit{counts(0, 0, 100, 0), dueIn(time.Hour)}, HeaderTimes, "due in 1h"},
-		{"header, one key", header, []edit{counts(0, 2, 1, 97), notDue(97)}, HeaderTimes, `"due" header`},
+		{"header, one key", header, []edit{counts(0, 2, 1, 97), notDue(97)}, HeaderTimes, "their headers"},
+		{"header, hot key", header, []edit{counts(0, 1, 2, 97), busy(97)}, HotKey, "one key's backlog"},
 		{"outage", header, []edit{counts(0, 1, 99, 0), retrying}, Backoff, "99 records in retry backoff"},
 		{"no memory", ordered, []edit{counts(0, 100, 0, 0), shrunk}, Memory, "from 2000 to 100 records"},
 	} {
@@ -77,7 +78,8 @@ func TestCauseOf(t *testing.T) {
 		for _, edit := range c.edits {
 			edit(&s)
 		}
-		got, text := CauseOf(s, c.rules), Explain(s, c.rules)
+		a := Assess(s, c.rules)
+		got, text := a.Cause, a.Explain()
 		if got != c.want || !strings.Contains(text, c.mention) || (text == "") != (c.want == NotStarved) {
 			t.Errorf("%s: cause %q (%s), want %q with %q", c.name, got, text, c.want, c.mention)
 		}

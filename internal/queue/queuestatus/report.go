@@ -19,8 +19,8 @@ const (
 
 // Report is a broker's response to rpc.DescribeQueue.
 type Report struct {
-	Partitions []queue.Status // those that the broker leads and has loaded
-	Blockers   []Blocker      // see TopBlockers
+	Partitions []Assessment // those that the broker leads and has loaded
+	Blockers   []Blocker    // see TopBlockers
 }
 
 // Blocker is a record that blocks its key.

@@ -3,7 +3,6 @@ package queuestatus
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"blumfeld/internal/queue"
@@ -11,11 +10,9 @@ import (
 
 // Queue is a share group's queue in all of its partitions. `group describe --json` prints it.
 type Queue struct {
-	Settings   map[string]string `json:"settings"` // by group property; only those in effect
+	Settings   map[string]string `json:"settings"` // by group property; nil if they are hidden
 	Partitions []Partition       `json:"partitions"`
 	Blockers   []Blocker         `json:"blockers"`
-
-	rules queue.Rules
 }
 
 // Availability says whether the status of a partition is known.
@@ -32,45 +29,15 @@ func (a Availability) Text() string { return strings.ReplaceAll(string(a), "_", 
 
 // Partition is a queue in one partition.
 type Partition struct {
-	Topic         string       `json:"topic"`
-	Partition     int32        `json:"partition"`
-	Availability  Availability `json:"status"`
-	*queue.Status              // nil unless Loaded, so that unknown counts cannot be read as zero
-	Cause         Cause        `json:"cause,omitempty"`
+	Topic        string       `json:"topic"`
+	Partition    int32        `json:"partition"`
+	Availability Availability `json:"status"`
+	*Assessment               // nil unless Loaded, so that unknown counts cannot be read as zero
 }
 
 // NewQueue returns a Queue without partitions.
-func NewQueue(rules queue.Rules) *Queue {
-	return &Queue{Settings: Settings(rules), Partitions: []Partition{}, Blockers: []Blocker{}, rules: rules}
-}
-
-// Settings returns the group properties that the rules stand for.
-func Settings(rules queue.Rules) map[string]string {
-	settings := make(map[string]string)
-	if rules.Backoff > 0 {
-		settings["share.retry.backoff.ms"] = strconv.FormatInt(rules.Backoff.Milliseconds(), 10)
-		limit := max(rules.MaxBackoff, rules.Backoff)
-		settings["share.retry.backoff.max.ms"] = strconv.FormatInt(limit.Milliseconds(), 10)
-	}
-	if rules.Ordered {
-		settings["share.ordering"] = "key"
-	}
-	if rules.Delay > 0 {
-		settings["share.delivery.delay.ms"] = strconv.FormatInt(rules.Delay.Milliseconds(), 10)
-	}
-	if rules.TimeHeader != "" {
-		settings["share.delivery.time.header"] = rules.TimeHeader
-	}
-	return settings
-}
-
-// SettingList returns Settings as a sorted list of NAME=VALUE.
-func SettingList(rules queue.Rules) (list []string) {
-	for name, value := range Settings(rules) {
-		list = append(list, name+"="+value)
-	}
-	slices.Sort(list)
-	return list
+func NewQueue(c Config) *Queue {
+	return &Queue{Settings: c.Settings(), Partitions: []Partition{}, Blockers: []Blocker{}}
 }
 
 // Add adds a partition from the report of its leader. The report is nil if there is none.
@@ -82,11 +49,10 @@ func (q *Queue) Add(topic string, partition int32, report *Report) {
 	}
 
 	p.Availability = NotLoaded
-	matches := func(s queue.Status) bool { return s.Topic == topic && s.Partition == partition }
+	matches := func(a Assessment) bool { return a.Topic == topic && a.Partition == partition }
 	if i := slices.IndexFunc(report.Partitions, matches); i >= 0 {
 		p.Availability = Loaded
-		p.Status = &report.Partitions[i]
-		p.Cause = CauseOf(*p.Status, q.rules)
+		p.Assessment = &report.Partitions[i]
 	}
 	q.Partitions = append(q.Partitions, p)
 
@@ -100,17 +66,17 @@ func (q *Queue) Add(topic string, partition int32, report *Report) {
 // Warnings returns a sentence for each starved partition, and for each kind of record that was not delivered as asked.
 func (q *Queue) Warnings() (warnings []string) {
 	for _, p := range q.Partitions {
-		if p.Status == nil {
+		if p.Assessment == nil {
 			continue
 		}
 		if p.Cause != NotStarved {
-			warnings = append(warnings, Explain(*p.Status, q.rules))
+			warnings = append(warnings, p.Explain())
 		}
 		if p.Deleted > 0 {
-			warnings = append(warnings, ExplainDeleted(*p.Status))
+			warnings = append(warnings, ExplainDeleted(p.Status))
 		}
 		if p.InvalidTimes > 0 {
-			warnings = append(warnings, ExplainInvalidTimes(*p.Status))
+			warnings = append(warnings, ExplainInvalidTimes(p.Status))
 		}
 	}
 	return warnings

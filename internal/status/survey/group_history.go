@@ -9,12 +9,14 @@ import (
 	"blumfeld/admin"
 	"blumfeld/internal/grouphistory"
 	"blumfeld/internal/kafka/rpc"
-	"blumfeld/internal/queue"
+	"blumfeld/internal/queue/queuestatus"
 )
 
 // GroupHistory asks the coordinator of a group for its history and its queue settings. The history is nil without an
 // error if this broker keeps none.
-func GroupHistory(ctx context.Context, a *admin.Client, g *admin.Group) (*grouphistory.History, queue.Rules, error) {
+func GroupHistory(
+	ctx context.Context, a *admin.Client, g *admin.Group,
+) (*grouphistory.History, queuestatus.Config, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	send := func(in kmsg.Request) (kmsg.Response, error) {
@@ -23,9 +25,9 @@ func GroupHistory(ctx context.Context, a *admin.Client, g *admin.Group) (*grouph
 	var r grouphistory.Report
 	switch _, err := rpc.New(rpc.GroupHistory, 0, nil, []byte(g.Name)).Do(send, &r); {
 	case lacksOperation(err):
-		return nil, queue.Rules{}, nil
+		return nil, queuestatus.Config{}, nil
 	case err != nil:
-		return nil, queue.Rules{}, fmt.Errorf("cannot fetch the group history and queue settings: %w", err)
+		return nil, queuestatus.Config{}, fmt.Errorf("cannot fetch the group history and queue settings: %w", err)
 	}
 	return &r.History, r.Queue, nil
 }

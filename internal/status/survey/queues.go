@@ -7,14 +7,13 @@ import (
 
 	"blumfeld/admin"
 	"blumfeld/internal/kafka/rpc"
-	"blumfeld/internal/queue"
 	"blumfeld/internal/queue/queuestatus"
 )
 
 // Queue asks the leaders of a group's partitions for the status of its queue. The result is nil, and costs no request,
 // unless the group is a share group with queue settings. Each error leaves some partitions unknown.
-func Queue(ctx context.Context, a *admin.Client, g *admin.Group, rules queue.Rules) (*queuestatus.Queue, []error) {
-	if g.Type != admin.ShareGroup || !rules.Enabled() {
+func Queue(ctx context.Context, a *admin.Client, g *admin.Group, c queuestatus.Config) (*queuestatus.Queue, []error) {
+	if g.Type != admin.ShareGroup || !c.Enabled {
 		return nil, nil
 	}
 	var gaps []error
@@ -41,7 +40,7 @@ func Queue(ctx context.Context, a *admin.Client, g *admin.Group, rules queue.Rul
 		reports[leader] = &responses[i]
 	}
 
-	q := queuestatus.NewQueue(rules)
+	q := queuestatus.NewQueue(c)
 	for _, p := range partitions {
 		q.Add(p.Topic, p.ID, reports[p.Leader])
 	}

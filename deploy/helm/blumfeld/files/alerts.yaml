@@ -202,6 +202,7 @@ groups:
           unless on (job, group, topic) (
             sum by (job, group, topic) (blumfeld_queue_records{state="waiting"}) > 0
             and sum by (job, group, topic) (blumfeld_queue_records{state=~"ready|in-flight"}) == 0
+            and sum by (job, group, topic) (blumfeld_queue_retrying_records) == 0
           )
         for: 15m
         labels: { severity: warning }
@@ -244,7 +245,8 @@ groups:
           summary: "A record of {{ $labels.topic }} has blocked its key in group {{ $labels.group }} for {{ $value | humanizeDuration }}."
           description: "Later records with that key are not delivered. Run blumfeld group describe for the offset and the key."
       - alert: BlumfeldQueueWindowFull
-        expr: sum by (job, group, topic) (blumfeld_queue_full_windows{cause!="none"}) > 0
+        # A hot key's window has room for a moment after each acknowledgement.
+        expr: sum by (job, group, topic) (max_over_time(blumfeld_queue_full_windows{cause!="none"}[3m])) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
