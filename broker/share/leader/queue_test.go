@@ -514,8 +514,9 @@ func TestQueueIgnoresMinBytes(t *testing.T) {
 	})
 }
 
+// compat/queues covers zstd, whose pooled decoders must not pass to another bubble.
 func TestResponseHasOnlyAcquiredRecords(t *testing.T) {
-	for _, codec := range []batch.Codec{batch.None, batch.Gzip, batch.Snappy, batch.LZ4, batch.Zstd} {
+	for _, codec := range []batch.Codec{batch.None, batch.Gzip, batch.Snappy, batch.LZ4} {
 		testQueue(t, byKey(), func(r *rig, a *member) {
 			tombstone := dueIn("l", time.Hour)
 			tombstone.Value = nil
@@ -536,7 +537,7 @@ func TestLargeCompressedBatch(t *testing.T) {
 	testQueue(t, byKey(), func(r *rig, a *member) {
 		const records = 30
 		b := batch.NewBuilder()
-		b.Codec = batch.Zstd
+		b.Codec = batch.Gzip
 		for i := range records {
 			record := keyed(fmt.Sprint(i))
 			record.Value = make([]byte, 300<<10)
