@@ -48,6 +48,9 @@ func Invisible(b batch.Batch, first int64) *Chunk {
 func Decode(b batch.Batch, first, limit int64, rules queue.Rules, now time.Time) (*Chunk, error) {
 	c := &Chunk{First: first, End: min(b.LastOffset()+1, limit), BatchStart: b.BaseOffset()}
 	stored := b[:batch.HeaderSize]
+	if first <= b.BaseOffset() {
+		c.data = make([]byte, 0, min(len(b.Payload()), maxBytes)) // exact for an uncompressed batch
+	}
 	next := first
 	for r, err := range b.Records() {
 		if err != nil {
