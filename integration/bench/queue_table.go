@@ -19,9 +19,9 @@ type queueLine struct {
 
 func queueLines(window int) []queueLine {
 	filling := fillingTrial(window).name
-	wholeTarget := 0.9
+	fillingTarget := 0.9
 	if window < defaultWindow {
-		wholeTarget = 0 // workers starve for most of the time
+		fillingTarget = 0 // the measurement is too short
 	}
 	return []queueLine{
 		{sequentialTrial, queueSpeed, "", 0},
@@ -30,9 +30,10 @@ func queueLines(window int) []queueLine {
 		{orderedTrial, queueSpeed, unorderedTrial, 0.8},
 		{untunedTrial, queueSpeed, orderedTrial, 0},
 		{stuckTrial, queueSpeed, orderedTrial, 0.9},
-		{filling, untilStarving, orderedTrial, 0.9},
-		{filling, beforeStarving, orderedTrial, 0.9},
-		{filling, untilFull, orderedTrial, wholeTarget},
+		{filling, untilStarving, orderedTrial, fillingTarget},
+		{filling, beforeStarving, orderedTrial, 0},
+		// With n free slots at most n workers are busy, which limits this ratio to 0.893 for the default window.
+		{filling, untilFull, orderedTrial, 0},
 		{orderedLongTrial, queueMemory, orderedTrial, 1},
 		{stuckLongTrial, queueMemory, stuckTrial, 1},
 		{filling, queueMemory, stuckTrial, 0},

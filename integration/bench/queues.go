@@ -38,7 +38,7 @@ var (
 
 	untilStarving  = figure{"throughput until 64 slots are free", "records/s", higherIsBetter}
 	beforeStarving = figure{"throughput from 94 to 64 free slots", "records/s", higherIsBetter}
-	untilFull      = figure{"throughput until the window is full", "records/s", higherIsBetter}
+	untilFull      = figure{"throughput until no slot is free", "records/s", higherIsBetter}
 )
 
 const (
