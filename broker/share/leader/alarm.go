@@ -6,7 +6,20 @@ import "time"
 // queue can have thousands of backoffs and due times.
 const alarmInterval = 2 * time.Millisecond
 
-// expire ends the locks and backoffs that have run out, and offers the records that are due. The alarm calls it.
+// idleCheckInterval is how often a share partition without members checks whether it is obsolete. A backoff can keep it
+// loaded for days, during which the group can be reset or deleted, or the partition can move.
+const idleCheckInterval = 10 * time.Second
+
+// ring handles the alarm.
+func (p *Partition) ring() {
+	p.expire()
+	if !p.leader.hasSessions(p.key.Group) {
+		p.endIfDeposed()
+		p.check()
+	}
+}
+
+// expire ends the locks and backoffs that have run out, and offers the records that are due.
 func (p *Partition) expire() {
 	c := p.leader.Config(p.key.Group)
 	p.mu.Lock()
@@ -40,7 +53,7 @@ func (p *Partition) armAt(at time.Time) {
 	p.alarmAt = at
 	wait := at.Sub(p.leader.Now())
 	if p.alarm == nil {
-		p.alarm = time.AfterFunc(wait, func() { p.leader.run(p.expire) })
+		p.alarm = time.AfterFunc(wait, func() { p.leader.run(p.ring) })
 		return
 	}
 	p.alarm.Reset(wait)

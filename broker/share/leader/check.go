@@ -1,5 +1,11 @@
 package leader
 
+import (
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
 // check looks for a newer state in the store, in another goroutine. The leader calls it when a member adds the partition to its session. Perhaps an
 // administrator has deleted the group or has reset its offsets, while the leader kept the share partition for a client that hangs. The store refuses the
 // writes of such a share partition, but perhaps there is nothing to write. Without the check, the new member would then wait for ever. Members that
@@ -19,7 +25,11 @@ func (p *Partition) check() {
 // compareEpochs ends the share partition if the store has a newer state. The members then get a new share partition.
 func (p *Partition) compareEpochs() {
 	for p.beginCheck() {
-		if s, err := p.leader.Store.Read(p.ctx, p.key, p.epoch); err == nil && s.Epoch > p.stateEpoch {
+		s, err := p.leader.Store.Read(p.ctx, p.key, p.epoch)
+		reset := err == nil && s.Epoch > p.stateEpoch
+		// Members learn of a deleted state from their next acknowledgement.
+		deleted := errors.Is(err, kerr.InvalidRequest) && !p.leader.hasSessions(p.key.Group)
+		if reset || deleted {
 			p.end(errReplaced)
 		}
 	}

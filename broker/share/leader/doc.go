@@ -6,8 +6,8 @@
 //
 // The leader loads a share partition's state when a group member first fetches from it. The loaded state is valid for
 // one leader epoch. Once any broker reloads it in a later epoch, the store rejects writes from the old epoch. A share
-// partition is also unloaded if its state cannot be saved, or when its group has no sessions left and all its changes
-// and dead letters are written.
+// partition is also unloaded if its state cannot be saved, or when its group has no sessions left, its retry backoffs
+// have ended, and all its changes and dead letters are written.
 //
 // # Saving
 //

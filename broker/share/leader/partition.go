@@ -187,7 +187,9 @@ func (p *Partition) endIfIdle() {
 	}
 	if p.window == nil || p.window.WakeAt().IsZero() {
 		p.endLocked(errReplaced)
+		return
 	}
+	p.armAt(p.leader.Now().Add(idleCheckInterval))
 }
 
 func (p *Partition) replaced() bool {
@@ -240,13 +242,13 @@ func (p *Partition) apply(member string, acks []share.Acknowledgement, c *share.
 
 // leave releases the records of a member. It does not wait until this is saved.
 func (p *Partition) leave(member string) {
+	p.forgottenBy(member)
 	c := p.leader.Config(p.key.Group)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.err != nil {
 		return
 	}
-	p.queue.removeMember(member)
 	if p.window != nil && p.window.Leave(member, &c.Config) {
 		p.changed(&c.Config)
 	}

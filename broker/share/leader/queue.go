@@ -140,15 +140,22 @@ func (p *Partition) offerQueue() {
 	}
 }
 
-// forgottenBy handles a member that has removed the partition from its session. Clients do so when the partition has
-// moved or is deleted, and the group's other sessions must not keep its window in memory.
+// forgottenBy handles a member that no longer reads the partition. Clients stop when the partition has moved or is
+// deleted, and neither the group's other sessions nor a backoff must then keep its window in memory.
 func (p *Partition) forgottenBy(member string) {
-	obsolete := p.replica.CheckLeader(p.epoch) != nil
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	p.queue.removeMember(member)
-	if obsolete && p.queue != nil {
-		p.endLocked(errReplaced)
+	p.mu.Unlock()
+	p.endIfDeposed()
+}
+
+// endIfDeposed ends a queue whose leader epoch is over.
+func (p *Partition) endIfDeposed() {
+	p.mu.Lock()
+	isQueue := p.queue != nil
+	p.mu.Unlock()
+	if isQueue && p.replica.CheckLeader(p.epoch) != nil {
+		p.end(errReplaced)
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"blumfeld/broker/share"
-	"blumfeld/broker/share/state"
 	"blumfeld/integration/wait"
 	"blumfeld/internal/lib/clocktest"
 	"blumfeld/internal/lib/heaptest"
@@ -113,9 +112,36 @@ func TestResetDuringBackoff(t *testing.T) {
 		a.acknowledge(share.Release, 0)
 		a.acknowledge(share.Accept, 1)
 		a.leave()
-		_, err := r.store.change(group, func(s *state.State) (*state.Record, error) { return s.Initialize(s.Epoch+1, 0, 0) })
-		r.must(err)
+		r.resetGroup()
 		r.want("after the reset", r.join("b").fetch(), "0 1")
+	})
+}
+
+func TestBackoffKeepsNoObsoleteQueue(t *testing.T) {
+	for name, event := range map[string]func(*rig){
+		"reset": (*rig).resetGroup, "deletion": (*rig).deleteGroup, "new leader": (*rig).nextEpoch,
+	} {
+		testQueue(t, queue.Rules{Ordered: true, Backoff: time.Hour}, func(r *rig, a *member) {
+			r.produce("k k")
+			a.acknowledge(share.Release, a.fetch().offsets()...)
+			a.leave()
+			wait.Pass(time.Minute)
+			r.want("share partitions during the backoff", r.Partitions(), 1)
+			event(r)
+			wait.Pass(idleCheckInterval)
+			r.want("share partitions and memory after a "+name, []any{r.Partitions(), r.QueueMemory()}, "[0 0]")
+		})
+	}
+}
+
+func TestQueueEndsWhenMembersForgetAMovedPartition(t *testing.T) {
+	testQueue(t, byKey(), func(r *rig, a *member) {
+		r.produce("k k")
+		a.fetch()
+		r.nextEpoch()
+		_, err := a.session.Update(nil, a.wanted)
+		r.must(err)
+		r.want("share partitions and memory", []any{r.Partitions(), r.QueueMemory()}, "[0 0]")
 	})
 }
 

@@ -149,11 +149,15 @@ func (r *rig) failOver() {
 	r.members = nil
 	synctest.Wait()
 	r.store.resume()
+	r.nextEpoch()
+	r.Leader = New(r.options)
+}
+
+func (r *rig) nextEpoch() {
 	next := r.replica.State()
 	next.LeaderEpoch++
 	next.PartitionEpoch++
 	r.must(r.replica.Apply(next))
-	r.Leader = New(r.options)
 }
 
 func (r *rig) appendLetters(ctx context.Context, _ string, _ int32, b batch.Batch, _ func()) error {
@@ -425,14 +429,28 @@ func (s *gatedStore) state() share.State {
 func (s *gatedStore) change(group string, request func(*state.State) (*state.Record, error)) (share.State, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.states[group] == nil {
+	if _, known := s.states[group]; !known {
 		s.states[group] = &state.State{State: share.State{Start: -1}}
 	}
 	record, err := request(s.states[group])
 	if record != nil {
 		s.states[group] = record.Apply(s.states[group])
 	}
+	if s.states[group] == nil {
+		return share.State{}, err
+	}
 	return s.states[group].State, err
+}
+
+// resetGroup moves the group back to offset 0, as an administrator does.
+func (r *rig) resetGroup() {
+	_, err := r.store.change(group, func(s *state.State) (*state.Record, error) { return s.Initialize(s.Epoch+1, 0, 0) })
+	r.must(err)
+}
+
+func (r *rig) deleteGroup() {
+	_, err := r.store.change(group, func(s *state.State) (*state.Record, error) { return s.Delete(), nil })
+	r.must(err)
 }
 
 func (s *gatedStore) Read(_ context.Context, k share.Key, leaderEpoch int32) (share.State, error) {
