@@ -58,9 +58,13 @@ func (g *letterGroup) Consumes(topic string, partition int32) bool {
 	return slices.ContainsFunc(g.Commits, func(at *admin.Commit) bool { return at.Place == wanted })
 }
 
-// Copies is false if the caller may not describe the group's configuration.
 func (g *letterGroup) Copies(ctx context.Context) bool {
-	value, _ := g.property(ctx, "errors.deadletterqueue.copy.record.enable")
+	value, err := g.property(ctx, "errors.deadletterqueue.copy.record.enable")
+	if err != nil {
+		g.call.Notef("warning: assuming that group %s copies records, because its configuration is unknown: %v\n",
+			g.Name, err)
+		return true
+	}
 	return strings.EqualFold(strings.TrimSpace(value), "true")
 }
 

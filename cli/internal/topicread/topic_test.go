@@ -15,20 +15,26 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"blumfeld/internal/kafka/listoffsets"
 )
 
 const localStart, logEnd = 50, 100
 
 // emptyResponse is the response of a broker whose fetches find no records.
-func emptyResponse(key kmsg.Key) kmsg.Response {
-	switch key {
-	case kmsg.Metadata:
+func emptyResponse(request kmsg.Request) kmsg.Response {
+	switch request := request.(type) {
+	case *kmsg.MetadataRequest:
 		return &kmsg.MetadataResponse{Brokers: []kmsg.MetadataResponseBroker{{Host: "broker", Port: 1}}, Topics: []kmsg.MetadataResponseTopic{
 			{Topic: new("t"), Partitions: make([]kmsg.MetadataResponseTopicPartition, 1)},
 		}}
-	case kmsg.ListOffsets:
+	case *kmsg.ListOffsetsRequest:
+		var offset int64
+		if request.Topics[0].Partitions[0].Timestamp == listoffsets.EarliestLocal {
+			offset = localStart
+		}
 		return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{
-			{Topic: "t", Partitions: []kmsg.ListOffsetsResponseTopicPartition{{Offset: localStart}}},
+			{Topic: "t", Partitions: []kmsg.ListOffsetsResponseTopicPartition{{Offset: offset}}},
 		}}
 	}
 	return &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{
@@ -42,13 +48,20 @@ func serve(conn net.Conn) {
 		if binary.Read(conn, binary.BigEndian, &size) != nil {
 			return
 		}
-		request := kbin.Reader{Src: make([]byte, size)}
-		if _, err := io.ReadFull(conn, request.Src); err != nil {
+		frame := kbin.Reader{Src: make([]byte, size)}
+		if _, err := io.ReadFull(conn, frame.Src); err != nil {
 			return
 		}
-		response := emptyResponse(kmsg.Key(request.Int16()))
-		response.SetVersion(request.Int16())
-		correlationID := request.Int32()
+		request := kmsg.RequestForKey(frame.Int16())
+		request.SetVersion(frame.Int16())
+		correlationID := frame.Int32()
+		frame.NullableString() // the client ID
+		if request.ReadFrom(frame.Src) != nil {
+			conn.Close()
+			return
+		}
+		response := emptyResponse(request)
+		response.SetVersion(request.GetVersion())
 		conn.Write(kbin.AppendBytes(nil, response.AppendTo(kbin.AppendInt32(nil, correlationID))))
 	}
 }
