@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -54,6 +55,26 @@ func (h history) visible(j job) bool { return h.uncommitted || !j.aborted }
 // violations returns the broken guarantees. No later event can repair them.
 func (h history) violations() []error {
 	return slices.Concat(h.wrongRecords(), h.earlyDeliveries(), h.earlyRetries(), h.disorder(), h.wrongLetters())
+}
+
+// checkConfirmed returns an error if the checks that rely on confirmed acknowledgements had nothing to check.
+func (h history) checkConfirmed() error {
+	confirmed := make(map[int64]int) // by offset
+	released, retried := false, false
+	for _, d := range h.deliveries {
+		released = released || d.ack == release
+		if d.confirmed {
+			confirmed[d.Offset]++
+			retried = retried || confirmed[d.Offset] > 1
+		}
+	}
+	switch {
+	case len(confirmed) == 0:
+		return errors.New("no acknowledgement was confirmed")
+	case h.flaky && released && !retried:
+		return errors.New("no retry was confirmed")
+	}
+	return nil
 }
 
 func (h history) wrongRecords() (errs errorList) {

@@ -239,6 +239,9 @@ func (s *suite) checkComplete(ctx context.Context, g *group, h history) error {
 	if len(missing) > 0 {
 		return fmt.Errorf("%d jobs are neither accepted nor dead letters, first offset %d", len(missing), missing[0])
 	}
+	if err := h.checkConfirmed(); err != nil {
+		return err
+	}
 	lag, err := s.cluster.lag(ctx, g.id())
 	if err != nil {
 		return fmt.Errorf("describe the group's offsets: %w", err)

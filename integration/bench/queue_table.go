@@ -12,10 +12,12 @@ type queueLine struct {
 	trial  string
 	figure figure
 	base   string
-	// target bounds the ratio; 0 for none. A throughput must reach it. A cost misses it only if its whole interval is
-	// above, because equal costs are the best possible result.
+	// target bounds the ratio; 0 for none. A throughput must reach it. A cost must have its whole interval below it.
 	target float64
 }
+
+// sameMemory allows for the timing of garbage collection.
+const sameMemory = 1.15
 
 func queueLines(window int) []queueLine {
 	filling := fillingTrial(window).name
@@ -34,8 +36,8 @@ func queueLines(window int) []queueLine {
 		{filling, beforeStarving, orderedTrial, 0},
 		// With n free slots at most n workers are busy, which limits this ratio to 0.893 for the default window.
 		{filling, untilFull, orderedTrial, 0},
-		{orderedLongTrial, queueMemory, orderedTrial, 1},
-		{stuckLongTrial, queueMemory, stuckTrial, 1},
+		{orderedLongTrial, queueMemory, orderedTrial, sameMemory},
+		{stuckLongTrial, queueMemory, stuckTrial, sameMemory},
 		{filling, queueMemory, stuckTrial, 0},
 		{blockedTrial, queueCPU, emptyTrial, 0},
 	}
@@ -79,7 +81,7 @@ func (l queueLine) compare(samples outcome) (ratioText, verdict string, met bool
 	case l.figure.direction == higherIsBetter:
 		verdict, met = fmt.Sprintf("at least %v", l.target), ratio.mean >= l.target
 	default:
-		verdict, met = fmt.Sprintf("interval not above %v", l.target), ratio.low <= l.target
+		verdict, met = fmt.Sprintf("interval below %v", l.target), ratio.high < l.target
 	}
 	if met {
 		return ratioText, verdict + ": met", true

@@ -29,21 +29,21 @@ func TestQueueTable(t *testing.T) {
 	samples.add("once", measured{untilFull, 89})
 	got, missed := queueTable(samples, []queueLine{
 		{"a", queueSpeed, "", 0}, {"b", queueSpeed, "a", 0.75}, {"once", untilFull, "a", 0.9},
-		{"b", queueMemory, "a", 1}, {"c", queueMemory, "a", 1},
+		{"b", queueMemory, "a", 1.55}, {"c", queueMemory, "a", 1.55},
 	})
 	const want = `| Workload | Metric | Blumfeld | Runs | Relative to | Ratio (interval) | Target |
 |---|---|---|---|---|---|---|
 | a | throughput | 100 records/s | 3 |  |  |  |
 | b | throughput | 80 records/s | 3 | a | 0.800 (0.800–0.800) | at least 0.75: met |
 | once | throughput until no slot is free | 89 records/s | 1 | a | 0.890 | at least 0.9: missed |
-| b | memory | 20.6 MiB | 3 | a | 1.03 (0.671–1.58) | interval not above 1: met |
-| c | memory | 30 MiB | 3 | a | 1.50 (1.50–1.50) | interval not above 1: missed |
+| b | memory | 20.6 MiB | 3 | a | 1.03 (0.671–1.58) | interval below 1.55: missed |
+| c | memory | 30 MiB | 3 | a | 1.50 (1.50–1.50) | interval below 1.55: met |
 `
 	if got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
 	const wantMissed = "missed: once, throughput until no slot is free relative to a\n" +
-		"missed: c, memory relative to a"
+		"missed: b, memory relative to a"
 	if missed == nil || missed.Error() != wantMissed {
 		t.Errorf("the error is %v, want %s", missed, wantMissed)
 	}
