@@ -179,17 +179,18 @@ func (m *move) followedGroups(t *testing.T) {
 		return kerr.ErrorForCode(out.ErrorCode)
 	})
 	check(t, m.source.admin.CommitAllOffsets(t.Context(), "brief", kadm.Offsets{"later": {0: {Topic: "later", At: 1, LeaderEpoch: -1}}}))
-	await := func(want ...string) {
+	await := func(want ...mirror.Group) {
 		wait.For(t, func() error {
 			status, err := command[mirror.Status](t, m.here, "status", "old")
 			groups := slices.DeleteFunc(status.Groups, func(g mirror.Group) bool { return g.Name != "brief" && g.Name != "workers" })
 			if got := fmt.Sprint(groups); got != fmt.Sprint(want) || len(status.Unknowns) > 0 {
-				return fmt.Errorf("the groups are %s, want %s; unknown: %v", got, want, status.Unknowns)
+				return fmt.Errorf("the groups are %s, want %v; unknown: %v", got, want, status.Unknowns)
 			}
 			return err
 		})
 	}
-	await("{brief false  [{later 0 1 1}]}", "{workers true  [{later 0 1 1}]}")
+	copied := []mirror.GroupOffset{{Topic: "later", Source: 1, Here: 1}}
+	await(mirror.Group{Name: "brief", Offsets: copied}, mirror.Group{Name: "workers", Share: true, Offsets: copied})
 	check(t, must(m.source.admin.DeleteGroups(t.Context(), "brief", "workers"))(t).Error())
 	await()
 }
