@@ -136,6 +136,9 @@ func Run(ctx context.Context, c Config) error {
 	if c.Init != nil && !c.Values.HasRole("broker") {
 		return errors.New("this node is only a controller, but only brokers apply an --init file")
 	}
+	if _, neverSyncs := c.FS.(vfs.NoSync); neverSyncs && config.Durable.Of(c.Values) {
+		return errors.New("--durable (blumfeld.durable) cannot be used with a temporary broker, which never syncs")
+	}
 
 	var once sync.Once
 	ready := c.Ready

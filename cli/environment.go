@@ -31,6 +31,8 @@ const (
 	logFormatVariable = "BLUMFELD_LOG_FORMAT"
 	// With `--container`: the default for `--secure`, `true` or `false`.
 	secureVariable = "BLUMFELD_SECURE"
+	// With `--container`: the default for `--durable`, `true` or `false`.
+	durableVariable = "BLUMFELD_DURABLE"
 	// With `--container`: the default for `--init`.
 	initVariable = "BLUMFELD_INIT"
 	// With `--container`: the default for `--join`.

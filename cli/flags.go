@@ -57,6 +57,7 @@ type flags struct {
 	init       string
 	temporary  bool
 	secure     bool
+	durable    bool
 	join       joinFlags
 	sample     mirrorcmd.Sample
 	file       string
@@ -92,6 +93,8 @@ func newFlags(getenv func(string) string) *flags {
 		"if standard input is a pipe, exit when it closes")
 	f.BoolVar(&f.secure, "secure", false, "enable TLS, SCRAM and ACLs on a single node or with --join: create a certificate and the admin user, and write client "+
 		"configuration files to client/ in the data directory")
+	f.BoolVar(&f.durable, "durable", false, "flush every write to disk before acknowledging it, so that acks=all writes "+
+		"and transactions survive a power loss on all nodes; set it on every broker")
 	f.StringVar(&f.tier, "tier", "", "enable tiered storage: topics with remote.storage.enable store older records in s3://BUCKET/PREFIX or file:///DIRECTORY")
 	f.StringVar(&f.clusterID, "cluster-id", "", "ID for a new cluster, as in kafka-storage format; random by default")
 	f.sample.AddFlags(f.FlagSet)
@@ -191,11 +194,17 @@ func (f *flags) gather(o *options, file config.Properties, env environment) erro
 		if err := o.readEnvironment(env); err != nil {
 			return err
 		}
+		if value := env.get(durableVariable); value != "" {
+			o.properties[config.Durable.Name()] = value
+		}
 	}
 	for key, value := range f.byProperty {
 		if f.Changed(strings.ReplaceAll(key, ".", "-")) {
 			o.properties[key] = *value
 		}
+	}
+	if f.Changed("durable") {
+		o.properties[config.Durable.Name()] = strconv.FormatBool(f.durable)
 	}
 	if f.Changed("tier") {
 		o.properties[config.Tier.Name()] = f.tier

@@ -56,7 +56,7 @@ func (v Values) DescribeClusterDefaults(only []string) []Entry {
 // DescribeTopic returns the keys of a topic with these overrides.
 func (v Values) DescribeTopic(overrides map[string]string, only []string) []Entry {
 	v = v.forTopic(overrides)
-	return describe(v.withRemoved(TopicDefs(), shown(TopicDefs(), overrides)), only, func(key string) Entry {
+	entries := describe(v.withRemoved(TopicDefs(), shown(TopicDefs(), overrides)), only, func(key string) Entry {
 		e := newEntry(key, TopicDefs())
 		d, known := TopicDefs().Lookup(key)
 		if known {
@@ -72,6 +72,7 @@ func (v Values) DescribeTopic(overrides map[string]string, only []string) []Entr
 		}
 		return e.sourced()
 	})
+	return v.withDurable(entries)
 }
 
 // DescribeGroup returns the keys of a group with these overrides.
@@ -120,7 +121,7 @@ func DescribeClientMetrics(settings map[string]string, only []string) []Entry {
 // as the source of retention.ms.
 func (v Values) CreatedTopic(overrides map[string]string) []Entry {
 	v = v.forTopic(overrides)
-	return describe(v.withRemoved(TopicDefs(), shown(TopicDefs(), overrides)), nil, func(key string) Entry {
+	entries := describe(v.withRemoved(TopicDefs(), shown(TopicDefs(), overrides)), nil, func(key string) Entry {
 		e := newEntry(key, TopicDefs())
 		if given, ok := overrides[key]; ok {
 			e.Value, e.Source = pointer(given), SourceTopic
@@ -140,6 +141,7 @@ func (v Values) CreatedTopic(overrides map[string]string) []Entry {
 		}
 		return e
 	})
+	return v.withDurable(entries)
 }
 
 func describe(keys map[string]bool, only []string, entry func(key string) Entry) []Entry {

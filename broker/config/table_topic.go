@@ -12,7 +12,7 @@ var (
 	TopicSegmentIndexBytes = topicKey[int]("segment.index.bytes", "10485760", atLeast(4), Medium,
 		"The maximum size of an offset index or time index file, in bytes. If an index is full, the broker rolls a new segment.", from(LogIndexSizeMaxBytes))
 	TopicFlushMessages = topicKey[int64]("flush.messages", "9223372036854775807", atLeast(1), Medium,
-		"The number of new records in a partition after which the broker flushes them to disk.", from(LogFlushIntervalMessages))
+		"The number of new records in a partition after which the broker flushes them to disk. With blumfeld.durable, 1 always applies.", from(LogFlushIntervalMessages))
 	TopicFlushMs = topicKey[int64]("flush.ms", "9223372036854775807", atLeast(0), Medium,
 		"The maximum time before new records are flushed to disk, in milliseconds.", from(LogFlushIntervalMs), from(LogFlushSchedulerIntervalMs))
 	TopicRetentionBytes = topicKey[int64]("retention.bytes", "-1", Rule{}, Medium,

@@ -104,7 +104,7 @@ func (v Values) Topic(overrides map[string]string) TopicConfig {
 		IndexIntervalBytes:     TopicIndexIntervalBytes.Of(v, overrides),
 		RetentionMs:            TopicRetentionMs.Of(v, overrides),
 		RetentionBytes:         TopicRetentionBytes.Of(v, overrides),
-		FlushMessages:          TopicFlushMessages.Of(v, overrides),
+		FlushMessages:          v.flushMessages(overrides),
 		FlushMs:                TopicFlushMs.Of(v, overrides),
 		FileDeleteDelayMs:      TopicFileDeleteDelayMs.Of(v, overrides),
 		Preallocate:            TopicPreallocate.Of(v, overrides),
