@@ -15,6 +15,7 @@ func (n *node) detectPowerLoss(set *replica.Set, live *settings.Live) *powerloss
 		NodeID:     settings.NodeID(n.Values),
 		BootID:     n.BootID,
 		SingleNode: n.cluster.Alone(),
+		Durable:    config.Durable.Of(n.Values),
 		FS:         n.FS,
 		Set:        set,
 		Image:      n.controller.Image,

@@ -44,6 +44,7 @@ type Report struct {
 	Digest     uint64       // of its topics, leaders and replicas
 	Controller int32        // the active one; -1: it knows none
 	Leaderless []Leaderless // the partitions of its replicas
+	Durable    bool         // it runs with --durable
 	Verdict                 // on the broker's own parts
 }
 

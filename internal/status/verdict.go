@@ -73,6 +73,7 @@ func Evaluate(f Facts, now time.Time) Verdict {
 	j.controllers()
 	j.dirs()
 	j.strays()
+	j.durability()
 	for _, n := range j.Nodes {
 		j.Problems.merge(j.Reports[n.ID].Problems)
 		j.Notes.merge(j.Reports[n.ID].Notes)

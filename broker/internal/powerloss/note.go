@@ -30,7 +30,7 @@ func (s *Start) AddFindings(v *status.Verdict, sees func(topic string) bool) {
 			}
 		}
 	}
-	advice := fmt.Sprintf("Check the last writes before %s. Setting flush.messages=1 prevents this kind of loss. "+
+	advice := fmt.Sprintf("Check the last writes before %s. Running with --durable prevents this kind of loss. "+
 		"This note clears %.0f hours after that time, or when the broker restarts.",
 		s.at.UTC().Format(time.RFC3339), noteLifetime.Hours())
 	if !s.rewound.Load() {

@@ -30,6 +30,7 @@ type Options struct {
 	NodeID     int32
 	BootID     string // "": unknown
 	SingleNode bool   // the broker is a single node
+	Durable    bool   // blumfeld.durable
 	FS         vfs.FS
 	Set        *replica.Set
 	Image      func() *metadata.Image
@@ -44,6 +45,7 @@ type Start struct {
 	o        Options
 	at       time.Time
 	outdated []string // directories that lack the current boot id
+	unmarked []string // directories that need a durableFile
 	pending  []string // directories with a pendingFile
 	losses   []loss
 	inexact  bool        // the leader epochs of a loss are unknown, so a rewind can miss offsets
@@ -66,11 +68,19 @@ func Detect(o Options) *Start {
 			s.outdated = append(s.outdated, d.Path())
 		}
 		firstRun := errors.Is(err, fs.ErrNotExist) // new directories and older versions have no file
-		lost := outdated && !firstRun && !d.HadCleanShutdown()
+		wasDurable := s.wasDurable(d.Path())
+		lost := outdated && !firstRun && !d.HadCleanShutdown() && !wasDurable
 		if o.SingleNode {
 			s.loadPending(d.Path(), lost)
 		} else if lost {
 			s.losses = []loss{newLoss(o)}
+		}
+
+		allOnDisk := outdated || d.HadCleanShutdown() // a killed broker leaves records in the page cache
+		if !o.Durable {
+			s.unmarkDurable(d.Path())
+		} else if !wasDurable && allOnDisk {
+			s.unmarked = append(s.unmarked, d.Path())
 		}
 	}
 	if len(s.losses) > 0 {
@@ -87,10 +97,13 @@ func (s *Start) mayHaveLost(t *metadata.Topic, partition int32) bool {
 	})
 }
 
-// SaveBootID lets the next start tell a power loss from a kill.
+// SaveBootID lets the next start tell a power loss from a kill, and whether this run was durable.
 func (s *Start) SaveBootID() {
 	for _, dir := range s.outdated {
 		s.saveBootID(dir)
+	}
+	for _, dir := range s.unmarked {
+		s.markDurable(dir)
 	}
 }
 

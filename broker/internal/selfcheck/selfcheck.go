@@ -67,6 +67,7 @@ func (b *Broker) checkLinks(ctx context.Context, r *status.Report) {
 func (b *Broker) report(sees TopicFilter) status.Report {
 	image := b.Controller.Image()
 	r := status.Report{Readiness: b.Readiness(), ClusterID: image.ClusterID(), Controller: b.Controller.Leader()}
+	r.Durable = config.Durable.Of(b.Values(image))
 	digest := fnv.New64a()
 	var failed []string
 	for t := range image.Topics() {

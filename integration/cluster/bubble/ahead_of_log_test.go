@@ -451,10 +451,9 @@ func TestReassignmentAheadOfLog(t *testing.T) {
 	})
 }
 
-// wantRestartNote waits until the cluster is healthy, and checks the subjects of the note.
-func (c *nodes) wantRestartNote(want ...string) {
+// healthyVerdict waits until the cluster is healthy, and returns its status.
+func (c *nodes) healthyVerdict() (v status.Verdict) {
 	c.T.Helper()
-	var v status.Verdict
 	wait.Until(c.T, "the cluster is healthy", func() bool {
 		a := admin.New(c.Admin)
 		h, err := a.QuickHealth(c.T.Context())
@@ -464,8 +463,14 @@ func (c *nodes) wantRestartNote(want ...string) {
 		v = status.Evaluate(survey.Complete(c.T.Context(), a, h, c.Dial), time.Now())
 		return len(v.Problems) == 0
 	})
+	return v
+}
+
+// wantRestartNote waits until the cluster is healthy, and checks the subjects of the note.
+func (c *nodes) wantRestartNote(want ...string) {
+	c.T.Helper()
 	var got []string
-	for _, note := range v.Notes {
+	for _, note := range c.healthyVerdict().Notes {
 		if note.Kind == "unclean_machine_restart" {
 			got = append(got, note.Subjects...)
 			if advised := strings.Contains(note.Remedy, "group reset"); advised != (len(c.node) > 1) {
