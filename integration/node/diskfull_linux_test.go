@@ -234,8 +234,8 @@ func freeBytes(t *testing.T, path string) int64 {
 }
 
 // rerun is namespace.Rerun for a test that needs the binary.
-func rerun(t *testing.T, flags uintptr) (inside bool) {
+func rerun(t *testing.T, flags uintptr, args ...string) (inside bool) {
 	t.Helper()
 	t.Setenv(binaryVariable, binary(t))
-	return namespace.Rerun(t, flags)
+	return namespace.Rerun(t, flags, args...)
 }

@@ -17,7 +17,8 @@
 //   - during reassignments, including throttled ones and those that move a replica away and back (reassign_test.go,
 //     catchup_test.go)
 //
-// A power loss at any sync point preserves transaction outcomes and flushed records (power_test.go).
+// A power loss at any sync point preserves transaction outcomes and flushed records. With --durable, it
+// preserves everything that was acknowledged (power_test.go).
 //
 // Stale state is not exposed:
 //

@@ -5,10 +5,14 @@ package bubble
 import (
 	"fmt"
 	"math/rand/v2"
+	"path"
 	"runtime"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"blumfeld/controller/metadata"
 	"blumfeld/integration/internal/powerloss"
 	"blumfeld/integration/wait"
 	"blumfeld/logstore/vfs"
@@ -29,6 +33,8 @@ type powerSupply struct {
 	workload *powerloss.Workload
 	down     chan struct{} // gets a value after each cut
 
+	journalSyncs atomic.Int64
+
 	mu      sync.Mutex // also guards the processes and disks of the nodes
 	random  *rand.Rand
 	planned *powerCut
@@ -45,6 +51,9 @@ func newPowerSupply(c *nodes, o powerloss.Options, seed uint64) *powerSupply {
 	o.Addrs, o.Dial = c.Addrs(), c.client.Dial
 	s.workload = powerloss.Start(c.T, o)
 	c.T.Cleanup(func() { s.plan(nil) })
+	if o.Durable {
+		c.awaitJournalFormat()
+	}
 	return s
 }
 
@@ -56,11 +65,21 @@ func (s *powerSupply) start(i int) {
 	n.inject = func(op vfs.Op) error {
 		isSync := op.Kind == vfs.OpSync || op.Kind == vfs.OpSyncDir
 		if isSync && s.attached(n, disk) {
+			if isJournal(op.Path) {
+				s.journalSyncs.Add(1)
+			}
 			s.syncPoint(fmt.Sprintf("the sync of %s on node %d", op.Path, i+1))
 		}
 		return nil
 	}
 	s.cluster.launch(i)
+}
+
+func isJournal(file string) bool { return strings.HasPrefix(path.Base(file), "journal-") }
+
+// awaitJournalFormat waits for the cluster format from which brokers flush through the journal.
+func (c *nodes) awaitJournalFormat() {
+	wait.True(c.T, func() bool { return c.image().Format() >= metadata.Format7 })
 }
 
 // attached is false for the disk on which a killed process still cleans up.

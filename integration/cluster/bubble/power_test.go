@@ -5,8 +5,10 @@ package bubble
 import (
 	"flag"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,6 +18,8 @@ import (
 var (
 	powerSeeds  = flag.Int("power.seeds", 12, "number of seeds of TestPowerLossRandom, counted from -seed")
 	powerStride = flag.Int("power.stride", 40, "TestPowerLossAtSyncPoints cuts the power at every n-th sync point")
+
+	powerDurable = flag.Bool("power.durable", false, "the power loss tests use only durable brokers, not a sample")
 )
 
 // powerCluster returns one node or three whose periodic work runs within the few seconds of a test.
@@ -71,27 +75,37 @@ func TestPowerLossAtSyncPoints(t *testing.T) {
 		{Op: powerloss.Delete, Topic: powerloss.Rolling},
 		{Op: powerloss.Write, Topic: powerloss.Flushed},
 		{Op: powerloss.Write, Topic: powerloss.Offsets},
+		{Op: powerloss.Register},
+		{Op: powerloss.Register},
 	}
 	scripts := []powerloss.Script{paced(transactional, 11), paced(transactional, 13), paced(idempotent, 7)}
 	for _, test := range []struct {
 		name           string
 		size, replicas int
 		victims        []int
+		durable        bool
 	}{
-		{"single", 1, 1, []int{0}},
-		{"one_unreplicated", 3, 1, []int{1}},
-		{"one_replicated", 3, 3, []int{1}},
-		{"all_replicated", 3, 3, []int{0, 1, 2}},
+		{"single", 1, 1, []int{0}, false},
+		{"one_unreplicated", 3, 1, []int{1}, false},
+		{"one_replicated", 3, 3, []int{1}, false},
+		{"all_replicated", 3, 3, []int{0, 1, 2}, false},
+		{"single_durable", 1, 1, []int{0}, true},
+		{"all_durable", 3, 3, []int{0, 1, 2}, true},
 	} {
+		if *powerDurable && !test.durable {
+			continue
+		}
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			o := powerloss.Options{
 				ReplicationFactor: test.replicas, SegmentBytes: 700, TransactionTimeout: 5 * time.Second,
 				Producers: []powerloss.Protocol{powerloss.TV1, powerloss.TV2, powerloss.Idempotent},
+				Durable:   test.durable, ShareGroup: test.durable,
 			}
+			property := fmt.Sprint("blumfeld.durable=", test.durable)
 			for point, reached := *powerStride/2, true; reached; point += *powerStride {
 				runBubble(t, func(t *testing.T) {
-					s := newPowerSupply(powerCluster(t, test.size, 0), o, seed+uint64(point))
+					s := newPowerSupply(powerCluster(t, test.size, 0, property), o, seed+uint64(point))
 					s.workload.Logf("the cut is planned for sync point %d", point)
 					reached = s.run(scripts, powerCut{nodes: test.victims, after: point, downtime: time.Millisecond})
 					s.workload.Finish()
@@ -136,13 +150,20 @@ func runPowerSeed(t *testing.T, seed uint64) {
 			powerloss.TV1, powerloss.TV2, pickOne(random, powerloss.TV1, powerloss.TV2), powerloss.Idempotent,
 		},
 	}
-	t.Logf("repeat with -seed %d -power.seeds 1: %d nodes, latency %v, %+v", seed, size, latency, o)
+	logDirs := []string{dataDir}
 	var properties []string
+	if *powerDurable || seed%3 == 0 {
+		o.Durable, o.FlushOffsets, o.ShareGroup = true, false, random.IntN(3) > 0
+		o.Producers = append(o.Producers, powerloss.Idempotent) // for the AdminScript
+		logDirs = pickOne(random, logDirs, []string{dataDir, sweepSecondDir})
+		properties = []string{durableProperty, "log.dirs=" + strings.Join(logDirs, ",")}
+	}
+	t.Logf("repeat with -seed %d -power.seeds 1 -power.durable=%t: %d nodes, latency %v, %d log directories, %+v",
+		seed, o.Durable, size, latency, len(logDirs), o)
 	if o.IDsExpire {
-		properties = []string{
+		properties = append(properties,
 			"transactional.id.expiration.ms=500",
-			"transaction.remove.expired.transaction.cleanup.interval.ms=300",
-		}
+			"transaction.remove.expired.transaction.cleanup.interval.ms=300")
 	}
 	s := newPowerSupply(powerCluster(t, size, latency, properties...), o, seed)
 	for range 2 {
@@ -151,6 +172,10 @@ func runPowerSeed(t *testing.T, seed uint64) {
 			scripts = append(scripts, powerloss.RandomScript(random, random.IntN(25)))
 		}
 		cuts := randomPowerCuts(random, size, o.ReplicationFactor)
+		if o.Durable {
+			scripts[len(scripts)-1] = powerloss.AdminScript(random, random.IntN(8), logDirs)
+			cuts = durablePowerCuts(random, size, o.ReplicationFactor)
+		}
 		if random.IntN(30) == 0 {
 			const transactions, syncPointsEach = 200, 6
 			scripts[random.IntN(2)] = powerloss.AlternatingScript(transactions)
@@ -176,6 +201,52 @@ func randomPowerCuts(random *rand.Rand, size, replicas int) []powerCut {
 	second.after = random.IntN(80 * len(first.nodes))
 	first.killOnly = random.IntN(3) == 0
 	return []powerCut{first, second}
+}
+
+// durablePowerCuts ends with a cut of all nodes. It sometimes follows a power loss or kill of some or all nodes, and so
+// interrupts recovery, an election or the return of a replica to the ISR.
+func durablePowerCuts(random *rand.Rand, size, replicas int) []powerCut {
+	all := powerCut{
+		nodes:    random.Perm(size),
+		after:    random.IntN(100 + 100*replicas), // about as many as the scripts cause
+		downtime: pickOne(random, time.Millisecond, 100*time.Millisecond, time.Second),
+	}
+	if random.IntN(3) == 0 {
+		return []powerCut{all}
+	}
+	first := all
+	first.nodes = random.Perm(size)[:min(size, pickOne(random, 1, 2, 3, 3))]
+	first.killOnly = random.IntN(3) == 0
+	all.after = random.IntN(100 * len(first.nodes))
+	return []powerCut{first, all}
+}
+
+// TestPowerLossCheckerDetectsLoss applies the invariants of durable brokers to a broker that is not durable.
+func TestPowerLossCheckerDetectsLoss(t *testing.T) {
+	t.Parallel()
+	o := powerloss.Options{
+		ReplicationFactor: 1, SegmentBytes: 4000, TransactionTimeout: 5 * time.Second,
+		Producers:  []powerloss.Protocol{powerloss.TV2},
+		ShareGroup: true, Durable: true, ExpectViolations: true,
+	}
+	script := paced(slices.Repeat(powerloss.Script{
+		{Op: powerloss.Write, Topic: powerloss.Quiet},
+		{Op: powerloss.Write, Topic: powerloss.Offsets},
+		{Op: powerloss.Commit},
+	}, 10), 300)
+	missing := []string{"quiet on node 1 has lost", "__consumer_offsets on node 1 has lost", "again after accepting it"}
+	for seed := uint64(0); len(missing) > 0; seed++ {
+		if seed == 50 {
+			t.Fatalf("the checker never reports %q", missing)
+		}
+		runBubble(t, func(t *testing.T) {
+			s := newPowerSupply(powerCluster(t, 1, 0), o, seed)
+			s.run([]powerloss.Script{script}, powerCut{nodes: []int{0}, after: math.MaxInt})
+			s.workload.Finish()
+			violations := strings.Join(s.workload.Violations(), "\n")
+			missing = slices.DeleteFunc(missing, func(text string) bool { return strings.Contains(violations, text) })
+		})
+	}
 }
 
 func pickOne[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN(len(choices))] }

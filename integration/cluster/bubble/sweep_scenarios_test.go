@@ -36,6 +36,7 @@ type sweepScenario struct {
 	name     string
 	replicas []int32 // nil for a single node
 	twoDirs  bool    // otherwise the seed decides
+	durable  bool    // otherwise the seed decides
 	// prepare runs before the fault. If it ends the first node, that node starts during the fault.
 	prepare func(*sweep) sweepStep
 }
@@ -57,6 +58,9 @@ func sweepScenarios() []sweepScenario {
 		{name: "full-truncation", replicas: []int32{1, 2}, prepare: (*sweep).fullTruncation},
 		{name: "move-in", replicas: []int32{2}, prepare: (*sweep).moveIn},
 		{name: "move-out", replicas: []int32{1}, prepare: (*sweep).moveOut},
+		{name: "journal-append", durable: true, prepare: (*sweep).journalAppend},
+		{name: "journal-replay", durable: true, prepare: (*sweep).journalReplay},
+		{name: "journal-follower", durable: true, replicas: []int32{2, 1}, prepare: (*sweep).journalAppend},
 	}
 }
 
@@ -70,6 +74,7 @@ type sweep struct {
 	brokers       []*kgo.Broker
 	producerID    int64
 	flushes       bool // flush.messages is 1
+	durable       bool // the first node runs with --durable
 	startsInFault bool
 }
 
@@ -90,7 +95,12 @@ func newSweep(t *testing.T, scenario sweepScenario, seed uint64, disk *faultyDis
 		s.node[0].properties = append(s.node[0].properties, "log.dirs="+dataDir+","+sweepSecondDir)
 	}
 	s.node[0].inject = disk.inject
+	s.durable = s.Random.IntN(4) == 0 || scenario.durable || *sweepDurable
+	for i := range s.node {
+		s.setDurable(i, s.durable)
+	}
 	s.StartAll()
+	s.awaitJournalFormat()
 	for i := range min(2, len(s.node)) {
 		s.brokers = append(s.brokers, s.Broker(i))
 	}
@@ -173,6 +183,7 @@ func (s *sweep) crashRecovery() sweepStep {
 func (s *sweep) interruptedMove() sweepStep {
 	s.flushes = false
 	s.configure("flush.messages", 1000)
+	s.setDurable(0, false) // the last write must succeed although the new log cannot be flushed
 	var replaced atomic.Bool
 	s.node[0].inject = func(op vfs.Op) error {
 		if op.Kind == vfs.OpRename && op.Path == sweepSecondDir+"/"+topic+"-0" {
@@ -193,6 +204,22 @@ func (s *sweep) interruptedMove() sweepStep {
 		s.T.Fatal("the move was not interrupted")
 	}
 	s.node[0].inject = s.disk.inject
+	s.setDurable(0, s.durable)
+	return s.inOrder(s.write)
+}
+
+// journalAppend starts without a journal, so the fault can also hit its creation.
+func (s *sweep) journalAppend() sweepStep {
+	s.configure("internal.segment.bytes", 1<<20) // a roll syncs the segment instead
+	s.restart(s.Stop)
+	s.Await(s.Admin, func(p sweepPartition) bool { return len(p.ISR) == len(p.Replicas) })
+	return s.inOrder(s.write, s.write, s.write)
+}
+
+// journalReplay cuts the power while the last records are durable only in the journal.
+func (s *sweep) journalReplay() sweepStep {
+	s.retry("write", s.journalAppend())
+	s.crash(0)
 	return s.inOrder(s.write)
 }
 

@@ -18,8 +18,10 @@ import (
 )
 
 var (
-	sweepSeeds = flag.Int("sweep.seeds", 45, "number of seeds of TestErrorSweep, counted from -seed")
+	sweepSeeds = flag.Int("sweep.seeds", 54, "number of seeds of TestErrorSweep, counted from -seed")
 	sweepAll   = flag.Bool("sweep.all", false, "TestErrorSweep tries every fault of each seed, not a random one")
+
+	sweepDurable = flag.Bool("sweep.durable", false, "TestErrorSweep uses only durable brokers, not a sample")
 )
 
 // TestErrorSweep fails the n-th file operation of the first node during a scenario. Clients must get correct data or
@@ -237,7 +239,7 @@ func (s *sweep) restart(end func(int)) {
 
 // crash cuts the power if all acknowledged records are flushed, and otherwise kills the node.
 func (s *sweep) crash(i int) {
-	if !s.flushes {
+	if !s.flushes && !s.durable {
 		s.Kill(i)
 		return
 	}

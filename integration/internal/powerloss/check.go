@@ -23,14 +23,25 @@ func (w *Workload) Check() {
 func (w *Workload) Finish() {
 	w.t.Helper()
 	w.await(w.inSync)
+	if w.history.durable {
+		// A share group receives this record after any that it wrongly receives again.
+		w.probe.run(w.t.Context(), Script{{Op: Write, Topic: Quiet}})
+	}
 	for _, topic := range topicNames {
 		w.await(func() error { return w.stable(topic) })
 		w.await(func() error { return w.checkReplicas(topic, readCommitted) })
 	}
 	w.await(w.checkOffsets)
+	w.await(w.checkSchemas)
 	if w.shareGroup {
 		w.await(w.allDelivered)
 	}
+}
+
+// Violations returns the violations of the invariants so far.
+func (w *Workload) Violations() []string {
+	violations, _ := w.history.report()
+	return violations
 }
 
 // await repeats a check whose error can be temporary. A violation in the history is final.
@@ -38,8 +49,7 @@ func (w *Workload) await(check func() error) {
 	w.t.Helper()
 	wait.For(w.t, func() error {
 		err := check()
-		violations, _ := w.history.report()
-		if len(violations) > 0 {
+		if violations := w.Violations(); len(violations) > 0 && !w.expectViolations {
 			w.t.Fatal(strings.Join(violations, "\n"))
 		}
 		return err

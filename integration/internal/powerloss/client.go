@@ -38,22 +38,33 @@ func (c *client) close() {
 }
 
 // call repeats a request until it succeeds or gets an error that is not retriable.
-func (c *client) call(ctx context.Context, route string, req kmsg.Request) (kmsg.Response, error) {
+func (c *client) call(ctx context.Context, route string, req kmsg.Request) (resp kmsg.Response, err error) {
+	err = c.retry(ctx, route, func(node int) (err error) {
+		resp, err = c.send(ctx, node, req)
+		return err
+	})
+	if retriable(err) {
+		return nil, fmt.Errorf("%s: %w", kmsg.NameForKey(req.Key()), err)
+	}
+	return resp, err
+}
+
+func (c *client) retry(ctx context.Context, route string, attempt func(node int) error) error {
 	began := time.Now()
 	for {
-		resp, err := c.send(ctx, c.routes[route], req)
+		err := attempt(c.routes[route])
 		if !retriable(err) {
-			return resp, err
+			return err
 		}
 		waited := time.Since(began)
 		if waited > wait.Limit {
-			return nil, fmt.Errorf("%s for %s still fails after %v: %w", kmsg.NameForKey(req.Key()), route, waited, err)
+			return fmt.Errorf("the request for %s still fails after %v: %w", route, waited, err)
 		}
 		if !errors.Is(err, kerr.ConcurrentTransactions) {
 			c.tryNextNode(route)
 		}
 		if !backoff.Sleep(ctx, min(time.Millisecond+waited/2, 300*time.Millisecond)) {
-			return nil, ctx.Err()
+			return ctx.Err()
 		}
 	}
 }
@@ -122,6 +133,8 @@ func errorCode(resp kmsg.Response) int16 {
 		return r.ErrorCode
 	case *kmsg.AddPartitionsToTxnResponse:
 		return r.Topics[0].Partitions[0].ErrorCode
+	case *kmsg.AlterReplicaLogDirsResponse:
+		return r.Topics[0].Partitions[0].ErrorCode
 	case *kmsg.CreateTopicsResponse:
 		return r.Topics[0].ErrorCode
 	case *kmsg.DeleteRecordsResponse:
@@ -150,7 +163,10 @@ func errorCode(resp kmsg.Response) int16 {
 	case *kmsg.ProduceResponse:
 		return r.Topics[0].Partitions[0].ErrorCode
 	case *kmsg.ShareAcknowledgeResponse:
-		return r.ErrorCode
+		if len(r.Topics) == 0 {
+			return r.ErrorCode
+		}
+		return r.Topics[0].Partitions[0].ErrorCode
 	case *kmsg.ShareFetchResponse:
 		if len(r.Topics) == 0 {
 			return r.ErrorCode

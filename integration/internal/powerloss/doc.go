@@ -12,6 +12,10 @@
 //   - The log start offset lies between the highest acknowledged and the highest requested DeleteRecords offset.
 //   - OffsetFetch returns the group's last committed record in __consumer_offsets.
 //   - A share group receives every record in the final log.
+//   - An acknowledged schema keeps its ID, and no ID is issued twice.
 //   - Without operator intervention, all replicas rejoin the ISR with identical records, and no transaction remains
 //     open.
+//
+// With [Options.Durable], no power loss excuses a lost record or offset commit, so every transaction is whole. In
+// addition, a share group never receives a record again once its acknowledgment has succeeded.
 package powerloss

@@ -36,6 +36,7 @@ type record struct {
 	txn   *transaction // nil outside transactions
 
 	delivered bool // to the share group
+	accepted  bool // the broker has confirmed the share group's acknowledgment
 	confirmed bool // it was acknowledged or read
 	position       // at the last confirmation
 	era       int  // of its partition, before the request of the last confirmation
@@ -62,10 +63,13 @@ type partition struct {
 
 // history compares each observation of the clients with the earlier ones.
 type history struct {
+	durable bool // never changes
+
 	mu          sync.Mutex
 	partitions  map[string]*partition
 	records     []*record
 	producerIDs map[int64]string // their owners
+	schemas     []schema         // the acknowledged ones
 	journal     []string
 	violations  []string
 }
@@ -105,7 +109,7 @@ func (h *history) powerLost(nodes []int) {
 	defer h.mu.Unlock()
 	keptPower := func(node int) bool { return !slices.Contains(nodes, node) }
 	for _, p := range h.partitions {
-		if !p.flushed && !slices.ContainsFunc(p.replicas, keptPower) {
+		if !h.durable && !p.flushed && !slices.ContainsFunc(p.replicas, keptPower) {
 			p.era++
 		}
 	}
@@ -164,7 +168,18 @@ func (h *history) confirm(r *record, at position, era int) {
 func (h *history) deliver(r *record) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if r.accepted && h.durable {
+		h.failLocked("the share group has received %v again after accepting it", r)
+	}
 	r.delivered = true
+}
+
+func (h *history) accept(records []*record) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, r := range records {
+		r.accepted = true
+	}
 }
 
 func (h *history) delivered(r *record) bool {

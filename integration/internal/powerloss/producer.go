@@ -27,6 +27,7 @@ type producer struct {
 	id          int64
 	epoch       int16
 	sequences   map[string]int32 // by topic
+	schemas     int              // the number of registrations
 
 	txn   *transaction // nil if none is open
 	began time.Time    // of txn
@@ -75,6 +76,11 @@ func (p *producer) step(ctx context.Context, step Step) error {
 		return p.init(ctx)
 	case Delete:
 		return p.deleteRecords(ctx, step.Topic)
+	case Register:
+		return p.register(ctx)
+	case Move:
+		p.move(ctx, step)
+		return nil
 	}
 	if p.txn == nil {
 		return nil
@@ -249,4 +255,14 @@ func (p *producer) deleteRecords(ctx context.Context, topic string) error {
 	}
 	p.history.confirmDeletion(topic, offset)
 	return nil
+}
+
+// move starts to move a topic to another log directory on each of its replicas that is running.
+func (p *producer) move(ctx context.Context, step Step) {
+	topics := []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: step.Topic, Partitions: []int32{0}}}
+	dirs := []kmsg.AlterReplicaLogDirsRequestDir{{Dir: step.Dir, Topics: topics}}
+	for _, node := range p.history.partitions[step.Topic].replicas {
+		_, err := p.client.send(ctx, node, &kmsg.AlterReplicaLogDirsRequest{Version: 2, Dirs: dirs})
+		p.history.logf("%s: move %s to %s on node %d: %v", p.name, step.Topic, step.Dir, node+1, err)
+	}
 }

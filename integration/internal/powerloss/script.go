@@ -36,12 +36,15 @@ const (
 	Restart                 // sends InitProducerId, which aborts an open transaction
 	TimeOut                 // idles for longer than the transaction timeout
 	Delete                  // deletes the records before the last acknowledged one
+	Register                // registers a schema
+	Move                    // moves a topic to another log directory, without waiting
 )
 
 // Step is one operation of a script.
 type Step struct {
 	Op    Op
-	Topic string        // for Write and Delete
+	Topic string        // for Write, Delete and Move
+	Dir   string        // for Move
 	Delay time.Duration // before the operation
 }
 
@@ -58,6 +61,20 @@ func RandomScript(random *rand.Rand, n int) Script {
 			longest = 1500 * time.Millisecond // lets the broker's periodic work run
 		}
 		script[i].Delay = time.Duration(random.Int64N(int64(longest)))
+	}
+	return script
+}
+
+// AdminScript returns n steps that register schemas and, if there are several log directories, move topics.
+func AdminScript(random *rand.Rand, n int, logDirs []string) Script {
+	script := make(Script, n)
+	for i := range script {
+		script[i] = Step{Op: Register}
+		if len(logDirs) > 1 && random.IntN(3) > 0 {
+			topic := topicNames[random.IntN(len(topicNames))]
+			script[i] = Step{Op: Move, Topic: topic, Dir: logDirs[random.IntN(len(logDirs))]}
+		}
+		script[i].Delay = time.Duration(random.Int64N(int64(60 * time.Millisecond)))
 	}
 	return script
 }

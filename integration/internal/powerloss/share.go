@@ -93,12 +93,14 @@ func (c *shareConsumer) accept(ctx context.Context, p kmsg.ShareFetchResponseTop
 		return err
 	}
 	const accept = 1
+	var received []*record
 	var batches []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch
 	for _, acquired := range p.AcquiredRecords {
 		c.history.logf("the share consumer: acquired offsets %d to %d", acquired.FirstOffset, acquired.LastOffset)
 		for _, e := range entries {
 			if acquired.FirstOffset <= e.offset && e.offset <= acquired.LastOffset {
 				c.history.deliver(e.record)
+				received = append(received, e.record)
 			}
 		}
 		batches = append(batches, kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{
@@ -110,7 +112,11 @@ func (c *shareConsumer) accept(ctx context.Context, p kmsg.ShareFetchResponseTop
 		Version: 1, GroupID: new(shareGroup), MemberID: new(shareMember), ShareSessionEpoch: 1,
 		Topics: []kmsg.ShareAcknowledgeRequestTopic{{TopicID: c.topicID, Partitions: partitions}},
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	c.history.accept(received)
+	return nil
 }
 
 // allDelivered returns nil if the share group has received each record of its topic.

@@ -26,6 +26,8 @@ type Options struct {
 	Producers          []Protocol
 	TransactionTimeout time.Duration
 	IDsExpire          bool // transactional.id.expiration.ms is shorter than the test
+	Durable            bool // the brokers run with --durable, so a power loss may lose nothing
+	ExpectViolations   bool // violations do not fail the test; for tests of the checker
 }
 
 // Workload is a set of clients and their history. The clients keep their state while the cluster is down.
@@ -34,14 +36,19 @@ type Workload struct {
 	history    *history
 	admin      *client
 	producers  []*producer
+	probe      *producer // for Finish
 	shareGroup bool
 	running    sync.WaitGroup
+
+	expectViolations bool
 }
 
 // Start creates the topics in a new cluster, and starts a consumer for each. The clients end with the test.
 func Start(t *testing.T, o Options) *Workload {
-	h := &history{partitions: map[string]*partition{}, producerIDs: map[int64]string{}}
+	h := &history{durable: o.Durable, partitions: map[string]*partition{}, producerIDs: map[int64]string{}}
 	w := &Workload{t: t, history: h, admin: newClient(o), shareGroup: o.ShareGroup}
+	w.expectViolations = o.ExpectViolations
+	w.probe = &producer{name: "probe", protocol: Idempotent, client: w.admin, history: h}
 	t.Cleanup(w.close)
 	for i, protocol := range o.Producers {
 		w.producers = append(w.producers, &producer{
@@ -93,6 +100,9 @@ func (w *Workload) createTopic(o Options, name string, firstNode int) {
 	}
 	if p.flushed {
 		set("flush.messages", "1")
+	}
+	if name == Rolling && o.Durable {
+		set("flush.messages", "1000") // must have no effect
 	}
 	if p.compacted {
 		set("cleanup.policy", "compact")
@@ -146,6 +156,13 @@ func (w *Workload) Run(scripts ...Script) <-chan struct{} {
 		producers.Wait()
 	})
 	return done
+}
+
+// Sent returns the number of records and offset commits that the producers have sent.
+func (w *Workload) Sent() int {
+	w.history.mu.Lock()
+	defer w.history.mu.Unlock()
+	return len(w.history.records)
 }
 
 // PowerLost reports a power loss, before the nodes start again. The replicas on all other nodes must be in sync.
