@@ -29,7 +29,7 @@ consoleHosts: []
 
 # Broker properties, for example `num.partitions: 6`.
 properties: {}
-# Additional broker flags, for example --log-level=info.
+# Additional broker flags, for example --durable or --log-level=info.
 flags: []
 
 # A cluster file with topics, users and so on, as for `blumfeld --init`. Each pod creates what is missing when it starts.
