@@ -87,6 +87,8 @@ type Dir struct {
 	nameMu     sync.Mutex // held while the directory is synced
 	namesDirty atomic.Bool
 
+	journal dirJournal
+
 	manifest             manifestWriter
 	cleanerExportPending atomic.Bool // see scheduleCleanerExport
 	lineageSavePending   atomic.Bool // see scheduleLineageSave
@@ -158,6 +160,8 @@ func newDir(fsys vfs.FS, name string, o DirOptions) *Dir {
 		manifest:            manifestWriter{slack: 1 << 20},
 	}
 	d.meta.Store(new(metaProperties))
+	d.journal.dir = d
+	d.journal.limits = defaultJournalLimits()
 	d.worker.now = o.Now
 	d.SetProducerIDExpiration(o.ProducerIDExpirationMs)
 	return d
@@ -215,14 +219,21 @@ func (d *Dir) load() error {
 	}
 	d.cleanShutdown = clean
 	d.cleanFileRemoved.Store(!clean) // without a clean shutdown there is no file to remove
-	var names []string
+	var entries []vfs.Entry
 	err = d.inParallel(2, func(i int) (err error) {
 		if i == 0 {
 			return d.loadCatalog()
 		}
-		names, err = listSubdirs(d.fs, d.path)
+		entries, err = d.fs.ReadDir(d.path)
 		return err
 	})
+	if err != nil {
+		return err
+	}
+	if err := d.replayJournal(entries); err != nil {
+		return err
+	}
+	names, err := subdirsAmong(d.fs, d.path, entries)
 	if err != nil {
 		return err
 	}

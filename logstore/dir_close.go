@@ -4,8 +4,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"sync"
-	"sync/atomic"
 
 	"blumfeld/logstore/vfs"
 )
@@ -78,7 +76,8 @@ func (d *Dir) Close() error {
 }
 
 func (d *Dir) close() error {
-	if err := d.closeLogs(); err != nil {
+	err := d.closeLogs()
+	if err := errors.Join(err, d.journal.close(err == nil)); err != nil {
 		return err
 	}
 	d.closeLineages()
@@ -151,26 +150,4 @@ func (d *Dir) closeLogs() error {
 		l.retire()
 	}
 	return err
-}
-
-// inParallel calls do for each i in [0, n) on up to CloseThreads goroutines, and returns the first error. An error does
-// not stop the remaining calls.
-func (d *Dir) inParallel(n int, do func(i int) error) error {
-	var next atomic.Int64
-	var first atomic.Pointer[error]
-	var running sync.WaitGroup
-	for range min(max(d.opts.CloseThreads, 1), n) {
-		running.Go(func() {
-			for i := next.Add(1) - 1; i < int64(n); i = next.Add(1) - 1 {
-				if err := do(int(i)); err != nil {
-					first.CompareAndSwap(nil, &err)
-				}
-			}
-		})
-	}
-	running.Wait()
-	if err := first.Load(); err != nil {
-		return *err
-	}
-	return nil
 }

@@ -14,6 +14,7 @@
 // # Design notes
 //
 //	flush.go          flushing and the recovery point
+//	journal.go        the write-ahead journal, which makes many logs durable with one sync
 //	recover.go        recovery after an unclean shutdown
 //	truncate.go       truncation
 //	swap.go           replacing segments after compaction
@@ -32,6 +33,7 @@
 //	<dir>/meta.properties                    node.id, cluster.id, directory.id, version=1; see also kafkaGuard
 //	<dir>/.kafka_cleanshutdown               written by Close, removed before the first change
 //	<dir>/log-manifest                       (+) state of each log; the next four files are exported from it
+//	<dir>/journal-<salt>                     (+) recent appends that flush.messages required to be durable
 //	<dir>/recovery-point-offset-checkpoint   recovery point of each log
 //	<dir>/log-start-offset-checkpoint        start offset of each log, unless it is 0
 //	<dir>/replication-offset-checkpoint      high watermark of each log
@@ -110,6 +112,8 @@
 //	Log.compaction.mu      held for a whole compaction pass; closing the log aborts the pass first
 //	Log.flushes            queue of callers that share the next flush
 //	Log.flusher.mu         serializes flushes, truncations, swaps, unloading and closing; held across fsync
+//	Dir.journal.commits    queue of callers that share the next journal frame
+//	Dir.journal.writeMu    held while a frame is written and synced; its holder never takes Log.mu
 //	Log.mu                 the writer lock; appends hold it across fsync only after a failed write
 //	Log.residency.loadMu   held while the files of an unloaded log are read
 //	Dir.manifest.commits   queue of callers that share the next manifest commit
@@ -118,9 +122,9 @@
 //	segment.mu             size, indexes and file handles of a segment; not held while records are read
 //	OpenFiles.mu           segments with open files; its holder takes segment.mu only with TryLock
 //
-// The leaf locks are Dir.mu, logOffsets.mu, corruptionReports.mu, handle.mu, diskSpace.mu, worker.mu, groupCommit.mu
-// and epoch.Cache.mu. Dir.cleanFileMu, Dir.metaMu and Dir.nameMu each serialize one kind of sync, and block only the
-// callers that need it.
+// The leaf locks are Dir.mu, dirJournal.mu, logOffsets.mu, corruptionReports.mu, handle.mu, diskSpace.mu, worker.mu,
+// groupCommit.mu and epoch.Cache.mu. Dir.cleanFileMu, Dir.metaMu and Dir.nameMu each serialize one kind of sync, and
+// block only the callers that need it.
 //
 // A log that is being opened is not shared yet, so its locks are exempt from this order.
 //
@@ -130,7 +134,9 @@
 //
 //   - A power loss loses only whole, unflushed batches at the end, and flush.messages and flush.ms are honored:
 //     TestHistories, which simulates power loss at arbitrary points and keeps a subset of the unsynced writes.
-//   - Writers share an fsync: TestGroupCommit.
+//   - Writers share an fsync: TestGroupCommit, TestOneSyncForManyLogs.
+//   - The journal is bounded and restores only current records: TestJournalIsBounded,
+//     TestReplayRestoresNothingThatWasRemoved, and TestHistories, which crashes before each journal write.
 //   - Truncated records neither reappear below the log start offset nor mix with new batches:
 //     TestTruncatedTxnStaysGone, TestTornHeaderAfterTruncation.
 //   - Full disks: TestDiskFull, TestReserveHolds, TestTrim, TestTrimSurvivesCrashes.

@@ -28,6 +28,8 @@ import (
 // The manifest picks up the new recovery point at a later commit. A stale value is safe, since it only makes recovery
 // check more batches; saveGap handles the one exception. A failed fsync is never retried; see syncError.
 //
+// Records above the recovery point can also be durable, in the journal. Acknowledgments rely on that; see SyncAll.
+//
 // Lock order: Log.flushes, flushState.mu, Log.mu. Concurrent callers queue in Log.flushes and share one flush. Holding
 // flushState.mu throughout prevents a truncation from invalidating the captured offset.
 
@@ -36,14 +38,26 @@ type flushState struct {
 	// mu serializes flushes with truncations, segment swaps, unloading and closing. It is held across fsync.
 	mu            sync.Mutex
 	recoveryPoint atomic.Int64 // written under mu, or by the loader
+	journaled     atomic.Int64 // the records from the recovery point to this offset, if any, are durable in the journal
 	gapEnd        atomic.Int64 // end of an offset gap above the saved recovery point, or MaxInt64; see saveGap
 	lastFlushMs   atomic.Int64
 	truncation    unsyncedTruncation
 }
 
-// covers reports whether the records below offset will survive a crash.
+// covers reports whether the records below offset will survive a crash even without the journal.
 func (f *flushState) covers(offset int64) bool {
 	return f.recoveryPoint.Load() >= offset && f.gapEnd.Load() > offset
+}
+
+// isDurable reports whether the records below offset will survive a crash.
+func (f *flushState) isDurable(offset int64) bool {
+	return f.durableEnd() >= offset && f.gapEnd.Load() > offset
+}
+
+// durableEnd returns the offset after the last record that is flushed or in the journal.
+func (f *flushState) durableEnd() int64 {
+	journaled := f.journaled.Load() // read first, because leaveJournal clears it after its flush
+	return max(journaled, f.recoveryPoint.Load())
 }
 
 // hasUnsavedGap reports whether an offset gap is waiting for saveGap.
@@ -74,7 +88,7 @@ func (l *Log) Flush() error { return l.FlushTo(l.offsets.end.Load()) }
 
 // FlushIfDue flushes if flush.ms has elapsed since the last flush, or if the clock was set back. now is in Unix ms.
 func (l *Log) FlushIfDue(now int64) error {
-	hasUnflushed := l.flusher.recoveryPoint.Load() < l.offsets.end.Load()
+	hasUnflushed := l.flusher.durableEnd() < l.offsets.end.Load()
 	if !hasUnflushed || !l.flusher.intervalElapsed(now, l.cfg.Load().FlushMs) {
 		return nil
 	}
@@ -100,20 +114,20 @@ func (l *Log) flushDue(cfg *Config, offset int64) bool {
 	if cfg.FlushMessages == math.MaxInt64 {
 		return false
 	}
-	recoveryPoint := l.flusher.recoveryPoint.Load()
-	return recoveryPoint < offset && l.offsets.end.Load()-recoveryPoint >= cfg.FlushMessages
+	durable := l.flusher.durableEnd()
+	return durable < offset && l.offsets.end.Load()-durable >= cfg.FlushMessages
 }
 
 // AwaitsFlush reports whether flush.messages requires a flush before the records below end are committed. If so, the
 // high watermark may advance only to the returned offset.
 func (l *Log) AwaitsFlush(end int64) (flushed int64, awaits bool) {
-	flushed = l.flusher.recoveryPoint.Load()
+	flushed = l.flusher.durableEnd()
 	return flushed, end-flushed >= l.cfg.Load().FlushMessages && !l.IsFlushed(end)
 }
 
 // IsFlushed reports whether all records below end are durable.
 func (l *Log) IsFlushed(end int64) bool {
-	flushed := l.flusher.recoveryPoint.Load()
+	flushed := l.flusher.durableEnd()
 	if flushed >= end {
 		return true
 	}
@@ -133,7 +147,7 @@ func (l *Log) FlushSoon(delay time.Duration, done func()) {
 	}
 	end := l.offsets.end.Load()
 	l.dir.worker.add(delay, func() {
-		_ = l.FlushTo(end) // the flush handles its own errors, and IsFlushed remains false
+		_ = l.syncTo(end) // the flush handles its own errors, and IsFlushed remains false
 		l.flushScheduled.Store(false)
 		done()
 	})
@@ -151,10 +165,15 @@ func (l *Log) flush() error {
 		if err := l.checkOnline(); err != nil {
 			return err
 		}
-		if err := l.flushLocked(); err != nil {
+		flushed, err := l.flushLocked()
+		if err != nil {
 			return err
 		}
-		return l.flusher.saveGap(l.dir)
+		if err := l.flusher.saveGap(l.dir); err != nil {
+			return err
+		}
+		l.joinJournal(flushed)
+		return nil
 	})
 }
 
@@ -181,14 +200,15 @@ type flushSet struct {
 	metadata  bool // partition.metadata
 }
 
-// flushLocked performs one flush. The caller holds flusher.mu, and has either checked that the log is open or is
-// closing it.
-func (l *Log) flushLocked() error {
+// flushLocked performs one flush, and returns the position at which it ended. The caller holds flusher.mu, and has
+// either checked that the log is open or is closing it.
+func (l *Log) flushLocked() (journalCursor, error) {
 	invariants.AssertLocked(&l.flusher.mu, "flusher.mu")
 	l.mu.Lock()
 	assertConsistent(l)
 	// Use the end of the last batch. The log end offset is higher after a truncation into the middle of a batch.
-	_, end := l.segments.active().extent()
+	active := l.segments.active()
+	size, end := active.extent()
 	set := flushSet{
 		segments:  l.segments.from(l.flusher.recoveryPoint.Load() - 1), // where recovery would begin
 		snapshots: l.snapshots.takeUnsynced(),
@@ -203,14 +223,14 @@ func (l *Log) flushLocked() error {
 		l.files.metaDirty = l.files.metaDirty || set.metadata
 		l.snapshots.markUnsynced(set.snapshots)
 		l.mu.Unlock()
-		return l.handleError("flush", err)
+		return journalCursor{}, l.handleError("flush", err)
 	}
 
 	l.flusher.advanceRecoveryPoint(end)
 	now := l.dir.opts.Now()
 	l.flusher.lastFlushMs.Store(now.UnixMilli())
 	l.dir.work.Flushes.Add(now.Sub(began))
-	return nil
+	return journalCursor{segment: active, pos: size}, nil
 }
 
 // syncFiles is step 2 of a flush. It ignores segments and snapshots that retention removes concurrently.

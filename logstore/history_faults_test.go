@@ -59,7 +59,7 @@ func (h *history) disarm() bool {
 
 // flushedIfMany checks flush.messages after an append.
 func (h *history) flushedIfMany() {
-	point := h.log.flusher.recoveryPoint.Load()
+	point := h.log.flusher.durableEnd()
 	if h.end-point >= h.cfg.FlushMessages && point < h.lastEndBelow(h.end) {
 		h.t.Errorf("the log ends at offset %d and is flushed up to offset %d, but flush.messages is %d", h.end, point, h.cfg.FlushMessages)
 	}
@@ -71,7 +71,7 @@ func (h *history) flushIfDue() {
 	h.note("flush if due")
 	due := h.clk.ms-h.log.flusher.lastFlushMs.Load() >= h.cfg.FlushMs
 	h.fatalIf(h.log.FlushIfDue(h.clk.ms))
-	if point := h.log.flusher.recoveryPoint.Load(); due && point < h.lastEndBelow(h.end) {
+	if point := h.log.flusher.durableEnd(); due && point < h.lastEndBelow(h.end) {
 		h.t.Errorf("the log ends at offset %d, but after flush.ms it is flushed only up to offset %d", h.end, point)
 	} else {
 		h.durable = max(h.durable, min(point, h.end))
@@ -157,7 +157,7 @@ func (h *history) fullDisk() {
 func (h *history) failOnce() {
 	h.check()
 	// Everything that was flushed before the fault must survive.
-	h.durable = max(h.durable, min(h.log.flusher.recoveryPoint.Load(), h.end))
+	h.durable = max(h.durable, min(h.log.flusher.durableEnd(), h.end))
 	start, acknowledged := h.start, h.end
 	h.arm(12)
 	var err error

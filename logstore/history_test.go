@@ -68,13 +68,15 @@ func firstSeed() uint64 {
 // tally counts the events in all histories.
 type tally struct {
 	histories, steps, stops, kills, crashes, faults, offline, full, refused, asleep, slept, cuts, migrations int
+	journaled                                                                                                int // restarts at which records were durable only in the journal
 	allCuts                                                                                                  bool
 }
 
 func (n tally) String() string {
 	return fmt.Sprintf("%d histories of %d steps, %d stops, %d kills, %d crashes, %d injected faults of which %d took the directory offline, "+
-		"%d full disks with %d refused appends, %d starts from a record, %d sleeps, %d migrations, %d power failures at writes of the manifest",
-		n.histories, n.steps, n.stops, n.kills, n.crashes, n.faults, n.offline, n.full, n.refused, n.asleep, n.slept, n.migrations, n.cuts)
+		"%d full disks with %d refused appends, %d starts from a record, %d sleeps, %d migrations, %d power failures at writes of the manifest, "+
+		"%d restarts that needed the journal",
+		n.histories, n.steps, n.stops, n.kills, n.crashes, n.faults, n.offline, n.full, n.refused, n.asleep, n.slept, n.migrations, n.cuts, n.journaled)
 }
 
 // history has a log and the model of its expected state.
@@ -92,6 +94,7 @@ type history struct {
 	fault    fault
 	cuts     cuts
 	together bool            // Close syncs the volume
+	journal  bool            // appends are synced through the journal
 	windows  *windowsHistory // nil with the rules of Unix
 
 	batches []batch.Batch // all batches that were written, ascending, including batches below the log start
@@ -173,6 +176,11 @@ func runHistory(t *testing.T, seed uint64, ran *tally) {
 		h.cfg.MinCleanableRatio = h.rng.Float64() / 2
 		h.cfg.DeleteRetentionMs = h.rng.Int64N(2000)
 	}
+	if h.journal = seed%7 >= 4; h.journal {
+		h.cfg.FlushMessages = 1 + int64(seed%11/8)*3
+		h.cfg.SegmentBytes *= 4 // each roll causes a flush
+		h.cfg.SegmentIndexBytes *= 4
+	}
 	h.mem = vfs.NewMem(h.clk.now)
 	h.open(h.mem)
 	defer func() { h.dir.Close() }()
@@ -204,6 +212,10 @@ func (h *history) open(mem *vfs.Mem) {
 	h.dir = withSmallMappings(d)
 	d.RecordSizes()
 	d.manifest.slack = 300
+	if h.journal {
+		d.UseJournal()
+		d.journal.limits = journalLimits{checkpointBytes: 1500, checkpointMs: 2000, maxBytes: 2500}
+	}
 	if h.together {
 		d.volumeSyncThreshold = 1
 	}
@@ -480,11 +492,14 @@ func (h *history) resequence() {
 func (h *history) reopen(how string) {
 	h.note("%s; records below offset %d are durable, leader epochs %v", how, h.durable, h.log.epochs.Entries())
 	h.check()
-	point := h.log.flusher.recoveryPoint.Load()
+	point := h.log.flusher.durableEnd()
 	if point > h.end {
 		h.t.Errorf("the recovery point is %d, but the log ends at offset %d", point, h.end)
 	}
 	h.durable = max(h.durable, min(point, h.end))
+	if how == "crash" && point > h.log.flusher.recoveryPoint.Load() {
+		h.ran.journaled++
+	}
 	next := h.mem
 	producers := h.log.Producers()
 	switch how {

@@ -34,7 +34,11 @@ func (d *Dir) ImportLog(from fs.FS, log FoundLog, indexes bool) error {
 	if _, err := d.fs.Stat(d.file(subdir)); err == nil {
 		return fmt.Errorf("%s: %w", d.file(subdir), fs.ErrExist)
 	}
-	if err := d.clearName(topicPartition{log.Topic, log.Partition}); err != nil {
+	tp := topicPartition{log.Topic, log.Partition}
+	if err := d.journal.revoke(tp); err != nil {
+		return err
+	}
+	if err := d.clearName(tp); err != nil {
 		return err
 	}
 	if err := d.importFiles(from, subdir, indexes); err != nil {

@@ -22,7 +22,7 @@ func TestInvariantViolations(t *testing.T) {
 		"removed segment":        func(l *Log) { l.segments.active().retire(); _ = l.Flush() },
 		"clean-shutdown file":    func(l *Log) { l.dir.cleanFileRemoved.Store(false); appendOne(l) },
 		"Log.mu is not held":     assertCanAppend,
-		"flusher.mu is not held": func(l *Log) { _ = l.flushLocked() },
+		"flusher.mu is not held": func(l *Log) { _, _ = l.flushLocked() },
 		"without a reference":    func(l *Log) { l.mu.Lock(); assertCanAppend(l) },
 		"from 3 to 2":            func(l *Log) { assertCanPublish(l, 2) },
 		"batches end at 3":       func(l *Log) { assertCanPublish(l, 4) },

@@ -33,6 +33,9 @@ type loader struct {
 // After a clean shutdown it reads only the file sizes, the last batch headers, the transaction indexes, the newest
 // producer snapshot and the small text files, and syncs nothing.
 func (l *loader) load(clean bool) error {
+	if err := l.dir.journal.revoke(l.tp); err != nil { // an earlier log may have had this name
+		return err
+	}
 	f, err := l.scanDir(l.dir.entry(l.tp), clean)
 	if errors.Is(err, errNoPartitionDir) {
 		return l.create()

@@ -45,7 +45,8 @@ type loaded struct {
 	files     partitionFiles
 	producers producer.State // guarded by Log.mu
 	snapshots snapshotStore
-	flushes   groupCommit // batches concurrent flush requests
+	flushes   groupCommit                   // batches concurrent flush requests
+	cursor    atomic.Pointer[journalCursor] // nil if the log cannot use the journal; see journal.go
 
 	truncatedTo   int64       // lowest truncation offset since compaction last began; guarded by flusher.mu
 	swapping      atomic.Bool // see withSwaps

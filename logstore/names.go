@@ -61,6 +61,11 @@ func listSubdirs(fsys vfs.FS, dir string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	return subdirsAmong(fsys, dir, entries)
+}
+
+// subdirsAmong is like listSubdirs, given the entries of dir.
+func subdirsAmong(fsys vfs.FS, dir string, entries []vfs.Entry) ([]string, error) {
 	names := make([]string, 0, len(entries))
 	for _, e := range entries {
 		if e.IsLink {

@@ -157,6 +157,10 @@ func (w *segmentSwap) commit(purgedTo int64) error {
 		return err
 	}
 
+	if err := l.leaveJournal(); err != nil { // the replacement takes the name of the first source
+		return err
+	}
+
 	purge, err := l.Purged()
 	if err != nil {
 		return err

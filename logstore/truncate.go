@@ -20,6 +20,7 @@ import (
 //
 //   - The recovery point, cleaner offset and high watermark are lowered in the manifest before any file changes; see
 //     beforeTruncation.
+//   - The journal's copies of the records are revoked before that, so that replay cannot restore them.
 //   - Segments are removed newest first, so that an interruption leaves a prefix of the log.
 //   - A file that readers still reference is replaced by a copy instead of being truncated in place.
 //   - A power loss can undo the truncation until the next flush. See unsyncedTruncation, checkContinues and
@@ -153,7 +154,7 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	defer l.flusher.mu.Unlock()
 	// The manifest cannot store a log start offset above an unsynced truncation.
 	if l.flusher.truncation.pendingBelow(offset) && l.checkOnline() == nil {
-		if err := l.flushLocked(); err != nil {
+		if _, err := l.flushLocked(); err != nil {
 			return err
 		}
 	}
@@ -260,6 +261,9 @@ func (l *Log) beforeTruncation(offset int64) error {
 		return err
 	}
 	if err := l.files.markChanged(); err != nil {
+		return err
+	}
+	if err := l.leaveJournal(); err != nil {
 		return err
 	}
 	// Replicas assume that no offset is written twice in one period of leadership, or term; see lineage.go.

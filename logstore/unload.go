@@ -105,10 +105,9 @@ func (l *Log) acquireIfIdle() bool {
 func (l *Log) canUnload() bool {
 	active := l.segments.active()
 	_, end := active.extent()
-	isFuture := l.path != l.dir.file(l.tp.name())
 	hasGap := end != l.offsets.end.Load() || l.flusher.hasUnsavedGap()
 	_, hasUnverifiedEpochs := l.Unproven()
-	if l.topicID == [16]byte{} || isFuture || hasGap || hasUnverifiedEpochs {
+	if l.topicID == [16]byte{} || l.isFuture() || hasGap || hasUnverifiedEpochs {
 		return false
 	}
 	if l.compaction.uncleanable.Load() || l.offsets.hasUnstableTxns() {
@@ -202,7 +201,8 @@ func (u *unloader) completeFiles(volume vfs.Volume) error {
 	if u.usesVolumeSync {
 		return u.writeUnsynced()
 	}
-	return u.flushLocked()
+	_, err := u.flushLocked()
+	return err
 }
 
 // sealActive writes the active segment's indexes and a producer snapshot.

@@ -41,13 +41,20 @@ func nextPosition(r Replica) (Position, bool) {
 	return r.NextFetch()
 }
 
-func take(r Replica, asked Position, in *kmsg.FetchResponseTopicPartition) error {
+// take leaves the flush of a [replica.Partition] to the caller, if one is due.
+func take(r Replica, asked Position, in *kmsg.FetchResponseTopicPartition) (replica.Appended, error) {
 	a, err := answerOf(in)
-	switch p, ok := r.(*replica.Partition); {
-	case err != nil:
-		return err
-	case ok:
-		return p.Take(asked, a)
+	if err != nil {
+		return replica.Appended{}, err
+	}
+	if p, ok := r.(*replica.Partition); ok {
+		return p.AppendResponse(asked, a)
+	}
+	return replica.Appended{}, takeByEpochs(r, asked, a)
+}
+
+func takeByEpochs(r Replica, asked Position, a replication.Answer) (err error) {
+	switch {
 	case a.OutOfRange:
 		return r.Restart(asked.LeaderEpoch, a.LogStart)
 	case a.Diverging != nil:

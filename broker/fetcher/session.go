@@ -1,6 +1,7 @@
 package fetcher
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -326,6 +327,7 @@ func (s *Session) Receive(now time.Time, answer *kmsg.FetchResponse) (failures [
 		}
 	}
 	growth := s.sizer.growth(now, bytes, s.limits.MaxBytes)
+	var unflushed []replica.Pending[received]
 	for i := range answer.Topics {
 		t := &answer.Topics[i]
 		for j := range t.Partitions {
@@ -343,28 +345,21 @@ func (s *Session) Receive(now time.Time, answer *kmsg.FetchResponse) (failures [
 			if got := len(t.Partitions[j].RecordBatches); got > 0 {
 				p.grown = int32(growth * float64(got))
 			}
-			err := take(p.replica, asked, &t.Partitions[j])
-			if err == nil {
-				p.pauses.Reset()
+			appended, err := take(p.replica, asked, &t.Partitions[j])
+			got := received{key: k, offset: asked.Offset, bytes: len(t.Partitions[j].RecordBatches)}
+			if err == nil && appended.FlushDue {
+				unflushed = append(unflushed, replica.Pending[received]{
+					Partition: p.replica.(*replica.Partition), Appended: appended, Result: got,
+				})
 				continue
 			}
-			// Each error pauses the partition, also ErrComparing. During the pause, the partition is not in the leader's session.
-			// So the first answer after the pause has the high watermark and the log start again, even if they have not changed.
-			if errors.Is(err, replica.ErrComparing) {
-				p.pauses.Reset() // the follower makes progress
-			}
-			before := p.pauses.Last()
-			s.pause(k, p, now)
-			if pause := p.pauses.Last(); pause >= s.limits.MaxPause && before < pause {
-				failures = append(failures, Failure{p.name, err})
-			}
-			size, persistent := len(t.Partitions[j].RecordBatches), p.pauses.Last() >= s.limits.MaxPause
-			if size > 0 && suggestsCorruption(err, persistent) {
-				r := Rejection{Topic: k.topic, Partition: k.partition, Offset: asked.Offset, Bytes: size}
-				s.rejected = append(s.rejected, r)
-			}
-			p.replica = nil // open it again: the log may have been closed
+			failures = s.finish(now, got, err, failures)
 		}
+	}
+	// One sync covers all partitions, so that the next request acknowledges only durable records.
+	replica.WaitAll(context.Background(), 0 /* acks */, unflushed)
+	for _, u := range unflushed {
+		failures = s.finish(now, u.Result, u.Err, failures)
 	}
 	switch s.id = answer.SessionID; {
 	case s.id == 0:
@@ -375,4 +370,38 @@ func (s *Session) Receive(now time.Time, answer *kmsg.FetchResponse) (failures [
 		s.epoch++
 	}
 	return failures, nil
+}
+
+// received describes one partition of a response.
+type received struct {
+	key    partitionKey
+	offset int64 // the fetch offset
+	bytes  int
+}
+
+// finish handles the outcome of applying a response to one partition. It returns failures, with err added if that must
+// be reported.
+func (s *Session) finish(now time.Time, got received, err error, failures []Failure) []Failure {
+	p := s.partitions[got.key]
+	if err == nil {
+		p.pauses.Reset()
+		return failures
+	}
+	// Each error pauses the partition, also ErrComparing. During the pause, the partition is not in the leader's session.
+	// So the first answer after the pause has the high watermark and the log start again, even if they have not changed.
+	if errors.Is(err, replica.ErrComparing) {
+		p.pauses.Reset() // the follower makes progress
+	}
+	before := p.pauses.Last()
+	s.pause(got.key, p, now)
+	persistent := p.pauses.Last() >= s.limits.MaxPause
+	if persistent && before < p.pauses.Last() {
+		failures = append(failures, Failure{p.name, err})
+	}
+	if got.bytes > 0 && suggestsCorruption(err, persistent) {
+		r := Rejection{Topic: got.key.topic, Partition: got.key.partition, Offset: got.offset, Bytes: got.bytes}
+		s.rejected = append(s.rejected, r)
+	}
+	p.replica = nil // open it again: the log may have been closed
+	return failures
 }

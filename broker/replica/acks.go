@@ -2,7 +2,6 @@ package replica
 
 import (
 	"context"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -56,19 +55,9 @@ func (b *Pending[R]) Done(acks int16) bool {
 //   - NOT_LEADER_OR_FOLLOWER: the leader changed after the append.
 //   - REQUEST_TIMED_OUT: ctx expired first. The batch is in the log and may still be committed.
 //
-// Partitions are flushed in parallel. Canceling ctx does not interrupt a flush.
+// All partitions are flushed together. Canceling ctx does not interrupt a flush.
 func WaitAll[R any](ctx context.Context, acks int16, batches []Pending[R]) {
-	if len(batches) == 1 { // the common case needs no goroutine
-		batches[0].Err = batches[0].Partition.waitFlushed(batches[0].Appended)
-	} else {
-		var flushing sync.WaitGroup
-		for i := range batches {
-			if b := &batches[i]; b.Appended.FlushDue {
-				flushing.Go(func() { b.Err = b.Partition.waitFlushed(b.Appended) })
-			}
-		}
-		flushing.Wait()
-	}
+	flushDueBatches(batches)
 	if acks != acksAll {
 		return
 	}

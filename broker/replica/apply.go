@@ -22,9 +22,12 @@ func (s *Set) Apply(image *metadata.Image) {
 	if last != nil && image.Revision() <= last.Revision() {
 		return
 	}
-	if image.Format() >= metadata.Format6 {
-		for _, d := range s.opts.Dirs {
+	for _, d := range s.opts.Dirs {
+		if image.Format() >= metadata.Format6 {
 			d.UseLineages()
+		}
+		if image.Format() >= metadata.Format7 {
+			d.UseJournal()
 		}
 	}
 	if !s.started {

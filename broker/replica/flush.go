@@ -70,13 +70,45 @@ func (p *Partition) renewCatchUp(highWatermark int64) {
 	}
 }
 
-// waitFlushed waits until the batch is on disk, if flush.messages requires it. It holds no partition lock, so appends
-// continue during the flush and share the next one (group commit).
+// waitFlushed waits until the batch is on disk, if flush.messages requires it.
 func (p *Partition) waitFlushed(a Appended) error {
-	if !a.FlushDue {
-		return nil
+	batch := [1]Pending[struct{}]{{Partition: p, Appended: a}}
+	flushDueBatches(batch[:])
+	return batch[0].Err
+}
+
+// flushDueBatches makes the batches durable if flush.messages requires it, and sets each Err. They share a sync. It
+// holds no partition lock, so appends continue meanwhile and share the next one (group commit).
+func flushDueBatches[R any](batches []Pending[R]) {
+	var requests []logstore.SyncRequest
+	for i := range batches {
+		b := &batches[i]
+		b.Err = nil
+		if b.Appended.FlushDue {
+			requests = append(requests, logstore.SyncRequest{Log: b.Partition.Log(), End: b.Appended.LastOffset + 1})
+		}
 	}
-	if err := p.withLog(func(log *logstore.Log) error { return log.FlushTo(a.LastOffset + 1) }); err != nil {
+	if len(requests) == 0 {
+		return
+	}
+
+	logstore.SyncAll(requests)
+	for i := range batches {
+		if b := &batches[i]; b.Appended.FlushDue {
+			b.Err = b.Partition.finishFlush(requests[0])
+			requests = requests[1:]
+		}
+	}
+}
+
+// finishFlush advances the high watermark after a sync. If a directory move has replaced the log, it flushes the new
+// one first.
+func (p *Partition) finishFlush(r logstore.SyncRequest) error {
+	err := r.Err
+	if err != nil && p.Log() != r.Log {
+		err = p.withLog(func(log *logstore.Log) error { return log.FlushTo(r.End) })
+	}
+	if err != nil {
 		return err
 	}
 	p.commitFlushed()

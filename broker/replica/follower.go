@@ -58,7 +58,17 @@ func (p *Partition) nextPosition(lineages bool) (next Position, ok bool) {
 //
 // If flush.messages requires a flush, Take waits for it, so that the next fetch acknowledges only durable batches.
 func (p *Partition) Take(pos Position, resp replication.Answer) error {
-	return p.follow(pos.LeaderEpoch, func(f replication.Follower) (bool, error) {
+	appended, err := p.AppendResponse(pos, resp)
+	if err != nil {
+		return err
+	}
+	return p.waitFlushed(appended)
+}
+
+// AppendResponse is like Take, but does not wait for the flush. The caller passes the results for all partitions of a
+// response to [WaitAll], so that they share one sync. Until then, NextPosition withholds the partition.
+func (p *Partition) AppendResponse(pos Position, resp replication.Answer) (Appended, error) {
+	return p.followUnflushed(pos.LeaderEpoch, func(f replication.Follower) (bool, error) {
 		p.renewCatchUp(resp.HighWatermark)
 		return f.ApplyResponse(replication.Position(pos), resp)
 	})
@@ -67,8 +77,17 @@ func (p *Partition) Take(pos Position, resp replication.Answer) error {
 // followerStep modifies a follower's log and reports whether flush.messages requires a flush.
 type followerStep func(replication.Follower) (flushDue bool, err error)
 
-// follow runs step under followMu, wakes the consumers reading from this follower, and flushes the log if required.
+// follow calls followUnflushed, and flushes the log if required.
 func (p *Partition) follow(leaderEpoch int32, step followerStep) error {
+	appended, err := p.followUnflushed(leaderEpoch, step)
+	if err != nil {
+		return err
+	}
+	return p.waitFlushed(appended)
+}
+
+// followUnflushed runs step under followMu, and wakes the consumers reading from this follower.
+func (p *Partition) followUnflushed(leaderEpoch int32, step followerStep) (Appended, error) {
 	p.followMu.Lock()
 	before := p.Log().Offsets()
 	flushDue, err := p.runFollowerStep(leaderEpoch, step)
@@ -81,10 +100,8 @@ func (p *Partition) follow(leaderEpoch int32, step followerStep) error {
 	if limitMoved || recordsRemoved {
 		p.waiters.notify(wakeAllBytes)
 	}
-	if err != nil || !flushDue {
-		return err
-	}
-	return p.waitFlushed(Appended{AppendInfo: logstore.AppendInfo{LastOffset: after.LogEnd - 1, FlushDue: true}})
+	info := logstore.AppendInfo{LastOffset: after.LogEnd - 1, FlushDue: flushDue}
+	return Appended{AppendInfo: info, LeaderEpoch: leaderEpoch}, err
 }
 
 // runFollowerStep runs step if the replica is a follower in leaderEpoch. The caller must hold followMu but not mu,

@@ -25,8 +25,8 @@ const (
 	Format5 int16 = 5
 	// Format6: each log has a lineage, and replicas compare it instead of their leader epochs.
 	Format6 int16 = 6
-	// Format7: topic and broker configurations can have the keys and values that only Kafka 3 accepts, and group
-	// configurations can have the queue settings.
+	// Format7: topic and broker configurations can have the keys and values that only Kafka 3 accepts, group
+	// configurations can have the queue settings, and log directories can have a journal.
 	Format7 int16 = 7
 
 	NewestFormat = Format7

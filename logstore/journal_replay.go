@@ -1,0 +1,140 @@
+package logstore
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+
+	"blumfeld/logstore/internal/journal"
+	"blumfeld/logstore/vfs"
+)
+
+// maxJournalFileBytes limits the memory of a replay. It leaves room for the last frame of a full file, and for
+// revocations.
+const maxJournalFileBytes = 256 << 20
+
+// replayJournal copies the journal's writes into the segment files, syncs those, and removes the journal. It runs after
+// the catalog is loaded and before any log is open. It can be interrupted at any point and repeated.
+func (d *Dir) replayJournal(entries []vfs.Entry) error {
+	var salts []journal.Salt
+	for _, e := range entries {
+		if salt, ok := journal.ParseFileName(e.Name); ok && !e.IsDir {
+			salts = append(salts, salt)
+		}
+	}
+	if len(salts) == 0 {
+		return nil
+	}
+
+	// After a clean shutdown, journal files can only come from an earlier pass of a copy.
+	contents := journal.Contents{Files: salts}
+	if !d.cleanShutdown {
+		var err error
+		if contents, err = d.readJournal(salts); err != nil {
+			return err
+		}
+	}
+	logs := slices.Sorted(maps.Keys(contents.Writes))
+	err := d.inParallel(len(logs), func(i int) error { return d.replayLog(logs[i], contents.Writes[logs[i]]) })
+	if err != nil {
+		return fmt.Errorf("replay the journal: %w", err)
+	}
+	for _, salt := range contents.Files {
+		if err := d.removeJournalFile(salt); err != nil {
+			return err
+		}
+	}
+	if len(logs) > 0 {
+		d.logger.Info("replayed the journal", "logs", len(logs))
+	}
+	return nil
+}
+
+func (d *Dir) readJournal(salts []journal.Salt) (journal.Contents, error) {
+	files := make([]journal.File, len(salts))
+	for i, salt := range salts {
+		data, err := vfs.ReadFile(d.fs, d.file(salt.FileName()), maxJournalFileBytes)
+		if err != nil {
+			return journal.Contents{}, err
+		}
+		files[i] = journal.File{Salt: salt, Data: data}
+	}
+	contents, err := journal.Read(files)
+	if err != nil {
+		return contents, fmt.Errorf("%w; to start without the records that only the journal has, "+
+			"move the journal-* files out of the directory", err)
+	}
+	return contents, nil
+}
+
+// replayLog applies the writes of one log, which all have the same topic ID.
+func (d *Dir) replayLog(name string, writes []journal.Write) error {
+	tp, ok := parseLogName(name)
+	if !ok {
+		return fmt.Errorf("%w: invalid log name %q", journal.ErrCorrupt, name)
+	}
+	topicID, err := readPartitionMetadata(d.fs, path.Join(d.file(name), partitionMetadataFile))
+	if err != nil {
+		return err
+	}
+	// A missing ID is not proof of another log, and the loader deals with it.
+	if topicID != (uuid{}) && topicID != writes[0].TopicID {
+		d.logger.Warn("not replaying the journal into a log of another topic", "log", name)
+		return nil
+	}
+	if saved := d.entry(tp); saved.TopicID == writes[0].TopicID {
+		writes = slices.DeleteFunc(writes, func(w journal.Write) bool { return w.End <= saved.Flushed })
+	}
+
+	for len(writes) > 0 {
+		n := 1
+		for n < len(writes) && writes[n].Base == writes[0].Base {
+			n++
+		}
+		d.forgetFingerprint(tp)
+		if err := d.replaySegment(fileName(d.file(name), writes[0].Base, logSuffix), writes[:n]); err != nil {
+			return err
+		}
+		writes = writes[n:]
+	}
+	return nil
+}
+
+// forgetFingerprint makes Open load a log, even if its files matched the manifest at startup.
+func (d *Dir) forgetFingerprint(tp topicPartition) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if s := d.catalog.slots[tp]; s != nil {
+		s.Fingerprint = noFingerprint
+	}
+}
+
+func (d *Dir) replaySegment(name string, writes []journal.Write) error {
+	f, err := d.fs.Open(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // deleted by retention, or with its log
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return err
+	}
+	for _, w := range writes {
+		if w.Position > size {
+			d.logger.Error("segment has lost synced data; not replaying the rest of its journal",
+				"segment", name, "size", size, "position", w.Position)
+			break
+		}
+		if _, err := f.WriteAt(w.Data, w.Position); err != nil {
+			return err
+		}
+		size = max(size, w.Position+int64(len(w.Data)))
+	}
+	return syncFile(f)
+}

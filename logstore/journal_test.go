@@ -1,0 +1,371 @@
+package logstore
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"blumfeld/logstore/internal/journal"
+	"blumfeld/logstore/vfs"
+)
+
+// journalFixture is a log directory with a journal, whose background jobs run only on request.
+type journalFixture struct {
+	t   *testing.T
+	clk *clock
+	mem *vfs.Mem
+	dir *Dir
+	cfg Config
+
+	mu     sync.Mutex
+	syncs  []string           // paths of the synced files and directories
+	inject func(vfs.Op) error // may be nil
+}
+
+func newJournalFixture(t *testing.T) *journalFixture {
+	f := &journalFixture{t: t, clk: &clock{startMs}, cfg: DefaultConfig()}
+	f.cfg.FlushMessages = 1
+	f.cfg.FileDeleteDelayMs = 0
+	must(t, f.open(vfs.NewMem(f.clk.now)))
+	return f
+}
+
+func (f *journalFixture) open(mem *vfs.Mem) error {
+	d, err := OpenDir(vfs.Inject(mem, f.observe), "/data", DirOptions{NodeID: 1, Now: f.clk.now, Manual: true})
+	if err != nil {
+		return err
+	}
+	f.t.Cleanup(func() { d.Close() })
+	d.UseJournal()
+	f.mem, f.dir = mem, withSmallMappings(d)
+	return nil
+}
+
+func (f *journalFixture) observe(op vfs.Op) error {
+	f.mu.Lock()
+	if op.Kind == vfs.OpSync || op.Kind == vfs.OpSyncDir {
+		f.syncs = append(f.syncs, op.Path)
+	}
+	inject := f.inject
+	f.mu.Unlock()
+	if inject == nil {
+		return nil
+	}
+	return inject(op)
+}
+
+func (f *journalFixture) log(partition int32) *Log {
+	return sure(f.dir.Open("t", partition, testTopicID, f.cfg))
+}
+
+// append returns once the values are durable, each in a batch of its own.
+func (f *journalFixture) append(l *Log, epoch int32, values ...string) {
+	f.t.Helper()
+	for _, v := range values {
+		must(f.t, errOf(l.AppendAsLeader(records(1, f.clk.ms, v), epoch)))
+	}
+}
+
+func (f *journalFixture) journalFiles() (paths []string) {
+	for _, e := range sure(f.mem.ReadDir("/data")) {
+		if _, ok := journal.ParseFileName(e.Name); ok {
+			paths = append(paths, "/data/"+e.Name)
+		}
+	}
+	return paths
+}
+
+// afterPowerLoss checks the values of a partition after each of several power losses.
+func (f *journalFixture) afterPowerLoss(partition int32, want ...string) {
+	f.t.Helper()
+	for seed := range uint64(20) {
+		after := &journalFixture{t: f.t, clk: f.clk, cfg: f.cfg}
+		must(f.t, after.open(f.mem.CrashClone(rand.New(rand.NewPCG(seed, 0)))))
+		l := sure(after.dir.OpenWhole("t", partition, testTopicID, f.cfg))
+		if got := values(f.t, l, l.Offsets().LogStart); !slices.Equal(got, want) {
+			f.t.Fatalf("after power loss %d, partition %d has %q, want %q", seed, partition, got, want)
+		}
+		if files := after.journalFiles(); len(files) > 0 {
+			f.t.Fatalf("replay left %v", files)
+		}
+	}
+}
+
+func isJournal(path string) bool { return strings.Contains(path, "/journal-") }
+
+func TestOneSyncForManyLogs(t *testing.T) {
+	f := newJournalFixture(t)
+	var requests []SyncRequest
+	for p := range int32(40) {
+		l := f.log(p)
+		f.append(l, 1, "flushed", "journaled")
+		info := sure(l.WriteAsLeader(records(1, startMs, "together"), 1, Verification{}))
+		requests = append(requests, SyncRequest{Log: l, End: info.LastOffset + 1})
+	}
+	f.syncs = nil
+	SyncAll(requests)
+	if len(f.syncs) != 1 || !isJournal(f.syncs[0]) {
+		t.Errorf("synced %v, want only the journal", f.syncs)
+	}
+	for _, r := range requests {
+		if _, awaits := r.Log.AwaitsFlush(r.End); r.Err != nil || awaits {
+			t.Errorf("partition %d: error %v, awaits a flush: %t", r.Log.Partition(), r.Err, awaits)
+		}
+	}
+	f.afterPowerLoss(39, "flushed", "journaled", "together")
+}
+
+func TestJournalExistsOnlyWhileUsed(t *testing.T) {
+	for name, end := range map[string]func(*journalFixture){
+		"clean stop": func(f *journalFixture) { must(t, f.dir.Close()) },
+		"idle": func(f *journalFixture) {
+			f.clk.ms += f.dir.journal.limits.checkpointMs
+			f.dir.RunJobs()
+		},
+	} {
+		f := newJournalFixture(t)
+		f.append(f.log(0), 1, "a", "b")
+		if len(f.journalFiles()) != 1 {
+			t.Fatalf("%s: the journal has the files %v", name, f.journalFiles())
+		}
+		end(f)
+		if files := f.journalFiles(); len(files) > 0 {
+			t.Errorf("%s: %v remains", name, files)
+		}
+		f.afterPowerLoss(0, "a", "b")
+	}
+}
+
+func TestNoJournalWithoutNeedOrFormat(t *testing.T) {
+	for name, prepare := range map[string]func(*journalFixture){
+		"default topic": func(f *journalFixture) { f.cfg = DefaultConfig() },
+		"older format":  func(f *journalFixture) { f.dir.journal.enabled.Store(false) },
+	} {
+		f := newJournalFixture(t)
+		prepare(f)
+		l := f.log(0)
+		for _, v := range []string{"a", "b"} {
+			f.append(l, 1, v)
+			must(t, l.syncTo(l.Offsets().LogEnd))
+		}
+		if files := f.journalFiles(); len(files) > 0 {
+			t.Errorf("%s: found %v", name, files)
+		}
+		f.afterPowerLoss(0, "a", "b")
+	}
+}
+
+func TestJournalIsBounded(t *testing.T) {
+	f := newJournalFixture(t)
+	f.dir.journal.limits = journalLimits{checkpointBytes: 1000, checkpointMs: 30_000, maxBytes: 2000}
+	l := f.log(0)
+	var want []string
+	reused := false
+	for i := range 300 {
+		want = append(want, fmt.Sprint(i))
+		f.append(l, 1, want[i])
+		if i > 100 { // before that, checkpoints are late
+			f.inject = f.appendDuringFlush(f.log(1))
+			f.dir.RunJobs()
+			f.inject = nil
+		}
+		j := &f.dir.journal
+		reused = reused || j.spare != nil
+		if len(f.journalFiles()) > 2 || (j.active != nil && j.active.end > 2200) {
+			t.Fatalf("after %d appends the journal has the files %v, and the active one is %+v", i, f.journalFiles(), j.active)
+		}
+	}
+	if !reused {
+		t.Error("no file was reused")
+	}
+	f.afterPowerLoss(0, want...)
+}
+
+// appendDuringFlush keeps the journal busy while a checkpoint flushes partition 0.
+func (f *journalFixture) appendDuringFlush(l *Log) func(vfs.Op) error {
+	return func(op vfs.Op) error {
+		if op.Kind == vfs.OpSync && strings.Contains(op.Path, "/t-0/") {
+			f.append(l, 1, "busy")
+		}
+		return nil
+	}
+}
+
+func TestReplayRestoresNothingThatWasRemoved(t *testing.T) {
+	const first = "the first batch, which is flushed"
+	for name, c := range map[string]struct {
+		change func(f *journalFixture, l *Log)
+		want   []string
+	}{
+		"truncation": {func(f *journalFixture, l *Log) {
+			must(t, l.TruncateTo(2))
+			f.append(l, 1, "new")
+		}, []string{first, "old 1", "new"}},
+		"full truncation": {func(f *journalFixture, l *Log) {
+			must(t, l.TruncateFullyAndStartAt(0))
+			f.append(l, 1, first, "new")
+		}, []string{first, "new"}},
+		"deletion": {func(f *journalFixture, l *Log) {
+			must(t, f.dir.Delete(l))
+			f.append(f.log(0), 1, first)
+		}, []string{first}},
+		"stray": {func(f *journalFixture, l *Log) {
+			must(t, f.dir.CloseAsStray(l))
+			f.append(f.log(0), 1, first)
+		}, []string{first}},
+		"DeleteRecords": {func(f *journalFixture, l *Log) {
+			l.SetHighWatermark(4)
+			sure(l.DeleteRecordsBefore(3))
+			must(t, l.SaveStart())
+		}, []string{"old 3"}},
+		"compaction, and a lost manifest": {func(f *journalFixture, l *Log) {
+			f.cfg.Compact, f.cfg.MinCleanableRatio = true, 0
+			l.SetConfig(f.cfg)
+			sure(l.Roll(f.clk.ms))
+			l.SetHighWatermark(4)
+			sure(NewCleaner(l.logger()).Clean(t.Context(), l, CleanerConfig{
+				DedupeBufferBytes: 1 << 10, LoadFactor: 1, IOBufferBytes: 1 << 10, MaxBytesPerSecond: math.MaxFloat64,
+			}))
+			must(t, errors.Join(f.mem.Remove("/data/"+manifestFile), f.mem.SyncDir("/data")))
+			must(t, errors.Join(f.mem.RemoveAll("/data/recovery-point-offset-checkpoint"), f.mem.SyncDir("/data")))
+		}, []string{"old 3"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newJournalFixture(t)
+			l := f.log(0)
+			f.append(l, 1, first, "old 1", "old 2", "old 3")
+			c.change(f, l)
+			f.afterPowerLoss(0, c.want...)
+		})
+	}
+}
+
+// Replay skips strays, which may have the only copy of their records.
+func TestStrayKeepsJournaledRecords(t *testing.T) {
+	f := newJournalFixture(t)
+	l := f.log(0)
+	f.append(l, 1, "a", "b")
+	must(t, f.dir.CloseAsStray(l))
+	if point := l.flusher.recoveryPoint.Load(); point != 2 {
+		t.Errorf("the stray is flushed up to offset %d, want 2", point)
+	}
+}
+
+// A log can be deleted and created again between the start of a commit and its write.
+func TestCommitRacesWithRecreation(t *testing.T) {
+	f := newJournalFixture(t)
+	old := f.log(0)
+	f.append(old, 1, "old 0")
+	f.inject = func(op vfs.Op) error {
+		if op.Kind == vfs.OpCreate && isJournal(op.Path) {
+			must(t, f.dir.Delete(old))
+			f.append(f.log(0), 1, "new 0")
+		}
+		return nil
+	}
+	if err := errOf(old.AppendAsLeader(records(1, startMs, "old 1"), 1)); !errors.Is(err, ErrClosed) {
+		t.Errorf("the append to the deleted log returned %v", err)
+	}
+	f.inject = nil
+	f.afterPowerLoss(0, "new 0")
+}
+
+func TestJournalFailures(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind    vfs.OpKind
+		err     error
+		offline bool
+	}{
+		"full disk":      {vfs.OpWrite, &vfs.ShortWrite{N: 50, Err: syscall.ENOSPC}, false},
+		"no descriptors": {vfs.OpCreate, syscall.EMFILE, false},
+		"write error":    {vfs.OpWrite, syscall.EIO, true},
+		"failed sync":    {vfs.OpSync, syscall.ENOSPC, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newJournalFixture(t)
+			l := f.log(0)
+			f.append(l, 1, "a")
+			f.inject = func(op vfs.Op) error {
+				if op.Kind == c.kind && isJournal(op.Path) {
+					return c.err
+				}
+				return nil
+			}
+			_, err := l.AppendAsLeader(records(1, startMs, "b"), 1)
+			if errors.Is(err, ErrOffline) != c.offline || l.IsFlushed(2) == c.offline {
+				t.Fatalf("the append returned %v; durable: %t", err, l.IsFlushed(2))
+			}
+			if !c.offline {
+				f.inject = nil
+				f.append(l, 1, "c")
+				f.afterPowerLoss(0, "a", "b", "c")
+			}
+		})
+	}
+}
+
+func TestCorruptJournalIsRejected(t *testing.T) {
+	f := newJournalFixture(t)
+	f.append(f.log(0), 1, "a", "b", "c")
+	name, killed := f.journalFiles()[0], f.mem.Clone()
+	sure(sure(killed.Open(name)).WriteAt([]byte("corrupt"), 40))
+	if err := f.open(killed); !errors.Is(err, journal.ErrCorrupt) || !strings.Contains(err.Error(), "journal-*") {
+		t.Fatalf("OpenDir returned %v, want the cause and the remedy", err)
+	}
+	must(t, killed.Remove(name))
+	must(t, f.open(killed))
+	if got := values(t, f.log(0), 0); len(got) != 3 {
+		t.Errorf("without the journal, the log has %q", got)
+	}
+}
+
+// A copy in two passes can leave the journal of the first pass next to the files of the second.
+func TestStaleJournalIsIgnored(t *testing.T) {
+	f := newJournalFixture(t)
+	l := f.log(0)
+	f.append(l, 1, "a", "truncated")
+	name := f.journalFiles()[0]
+	stale := sure(vfs.ReadFile(f.mem, name, maxJournalFileBytes))
+	must(t, l.TruncateTo(1))
+	must(t, f.dir.Close())
+	must(t, vfs.WriteFileAtomic(f.mem, "/data", name, stale))
+	f.afterPowerLoss(0, "a")
+}
+
+// Writers, checkpoints and truncations run concurrently. Each power loss must keep what was acknowledged before it.
+func TestJournalConcurrently(t *testing.T) {
+	f := newJournalFixture(t)
+	f.cfg.SegmentBytes = 2000
+	f.dir.journal.limits = journalLimits{checkpointBytes: 3000, checkpointMs: 30_000, maxBytes: 6000}
+	var writers sync.WaitGroup
+	var jobs sync.Mutex // there is only one worker
+	for p := range int32(4) {
+		l := f.log(p)
+		writers.Go(func() {
+			rng := rand.New(rand.NewPCG(uint64(p), 0))
+			var want []string
+			for i := range 150 {
+				if n := len(want); n > 2 && rng.IntN(10) == 0 {
+					want = want[:n-2]
+					must(t, l.TruncateTo(int64(n-2)))
+				}
+				want = append(want, fmt.Sprint(i))
+				f.append(l, 1, fmt.Sprint(i))
+				if jobs.TryLock() {
+					f.dir.RunJobs()
+					jobs.Unlock()
+				}
+				if i%50 == 49 {
+					f.afterPowerLoss(p, want...)
+				}
+			}
+		})
+	}
+	writers.Wait()
+}

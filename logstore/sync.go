@@ -1,0 +1,65 @@
+package logstore
+
+import "slices"
+
+// maxParallelFlushes limits the logs that one SyncAll flushes at a time. Each occupies a thread while it waits.
+const maxParallelFlushes = 32
+
+// SyncRequest asks SyncAll to make the records of Log below End durable.
+type SyncRequest struct {
+	Log *Log
+	End int64
+	Err error // set by SyncAll, as by Log.FlushTo
+}
+
+// SyncAll is like calling FlushTo for each request, but takes about as long for many logs as for one. It uses the
+// journal where possible, and then leaves the recovery points unchanged. The caller must not hold locks.
+func SyncAll(requests []SyncRequest) {
+	journals := groupByJournal(requests)
+	inParallel(len(journals), len(journals), func(i int) {
+		logs := journals[i]
+		logs[0].dir.journal.sync(logs)
+		for _, l := range logs {
+			l.release()
+		}
+	})
+
+	var rest []*SyncRequest
+	for i := range requests {
+		r := &requests[i]
+		r.Err = nil
+		if !r.Log.flusher.isDurable(r.End) {
+			rest = append(rest, r)
+		}
+	}
+	inParallel(len(rest), maxParallelFlushes, func(i int) { rest[i].Err = rest[i].Log.FlushTo(rest[i].End) })
+}
+
+// groupByJournal returns the logs that a journal can make durable, grouped by log directory. It takes a reference to
+// each.
+func groupByJournal(requests []SyncRequest) (groups [][]*Log) {
+	for _, r := range requests {
+		l := r.Log
+		if l.flusher.isDurable(r.End) || !l.acquireIfLoaded() {
+			continue
+		}
+		if !l.fitsJournal() {
+			l.release()
+			continue
+		}
+		i := slices.IndexFunc(groups, func(logs []*Log) bool { return logs[0].dir == l.dir })
+		if i < 0 {
+			i = len(groups)
+			groups = append(groups, make([]*Log, 0, len(requests)))
+		}
+		groups[i] = append(groups[i], l)
+	}
+	return groups
+}
+
+// syncTo is SyncAll for one log.
+func (l *Log) syncTo(end int64) error {
+	requests := []SyncRequest{{Log: l, End: end}}
+	SyncAll(requests)
+	return requests[0].Err
+}
