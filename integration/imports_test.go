@@ -197,7 +197,7 @@ var allowed = map[string][]string{
 	"broker/door":        {"internal/kerberos", "broker/api", "broker/config", "controller/metadata", "protocol", "security/acl", "security/certs", "security/oauth", "security/sasl", "security/token", "internal/audit"},
 	"integration/secure": {},
 
-	"logstore":            {"internal/invariants", "internal/lineage", "logstore/checkpoint", "logstore/compact", "logstore/epoch", "logstore/index", "logstore/internal/manifest", "logstore/producer", "logstore/vfs", "protocol/batch"},
+	"logstore":            {"internal/invariants", "internal/lineage", "logstore/checkpoint", "logstore/compact", "logstore/epoch", "logstore/index", "logstore/internal/manifest", "logstore/producer", "logstore/vfs", "protocol/batch", "logstore/internal/journal"},
 	"logstore/checkpoint": {}, // checkpoint owns the text format that the offsets of a directory and the leader epochs share
 	"logstore/epoch":      {"logstore/checkpoint"},
 	"logstore/index":      {"logstore/vfs", "protocol/batch"}, // an index is too large for memory, so it reads and writes its file itself
@@ -350,6 +350,7 @@ var allowed = map[string][]string{
 	"integration/internal/queuecheck": {},
 	"internal/queue":                  {"protocol/batch"},
 	"internal/queue/queuestatus":      {"internal/queue"},
+	"logstore/internal/journal":       {},
 }
 
 // everywhere lists the small packages that every package may import. Only tests and their tools need the last three.
