@@ -357,6 +357,36 @@ func TestQueueStatusUnknownIsNotZero(t *testing.T) {
 	})
 }
 
+// An isolated leader delivers nothing, and another broker may have replaced it.
+func TestQueueStatusOfAnIsolatedLeader(t *testing.T) {
+	own(t, false, func(t *testing.T, c *target) {
+		c.nodes.CreateTopic(c.client(), "jobs", 3)
+		for partition := range int32(3) {
+			c.writeWith(c.writer("jobs"), jobsWithKeys(partition, 2, "bad")...)
+		}
+		c.configureWorkers("share.ordering=key share.retry.backoff.ms=600000")
+		c.startWorker(releaseKey("bad"))
+		const counts = ` +0 +0 +1 +1 +0 +100$`
+		c.until(describeWorkers(), `^jobs +0`+counts, `^jobs +1`+counts, `^jobs +2`+counts)
+
+		survivor := int(c.nodes.Coordinator(c.client(), "workers")) - 1
+		c.nodes.Kill((survivor + 1) % 3)
+		c.nodes.Kill((survivor + 2) % 3)
+		c.brokers = c.brokers[survivor : survivor+1]
+		wait.Pass(time.Minute)
+
+		const unknown = `( +-){5} +unknown$`
+		c.run(describeWorkers()...).want(call.Unreachable, `^jobs +0`+unknown, `^jobs +1`+unknown, `^jobs +2`+unknown)
+		if page := c.page(c.brokers[0], "/console/group?name=workers"); strings.Count(page, "unknown</td>") != 3 {
+			t.Errorf("the console does not show three unknown partitions:\n%s", page)
+		}
+		if page := c.page(c.brokers[0], "/metrics"); strings.Contains(page, `blumfeld_queue_records{`) {
+			t.Error("the metrics have record counts")
+		}
+		c.run("doctor").want(call.Unwell, `queues of broker \d`)
+	})
+}
+
 func TestPlainShareGroupHasNoQueueStatus(t *testing.T) {
 	eachOwn(t, func(t *testing.T, c *target) {
 		c.recordsTopic("jobs", 1)

@@ -43,6 +43,7 @@ type Report struct {
 
 	Queues        []queuestatus.Assessment `json:",omitempty"` // of the partitions that the broker leads
 	SkippedQueues int                      `json:",omitempty"` // partitions beyond the limit
+	LeaseExpired  bool                     `json:",omitempty"` // Queues can be incomplete; see queuestatus.Report
 }
 
 // Moment is a time relative to its report, so it is not positive. Moments of brokers compare even if their clocks differ.

@@ -15,6 +15,7 @@ import (
 
 // queues diagnoses the groups with queue settings. The coordinator reports the settings, and the leaders the status.
 func (j *judge) queues() {
+	hasQueues := false
 	for _, g := range j.groups {
 		if g.Queue == nil {
 			continue
@@ -23,6 +24,7 @@ func (j *judge) queues() {
 			j.lacks("the settings of some queues: requires DescribeConfigs permission on their groups and topics")
 		}
 		if strings.EqualFold(g.Type, admin.ShareGroup) {
+			hasQueues = true
 			j.delayBeyondRetention(g)
 		} else if !g.Queue.Hidden() {
 			j.ignoredQueueSettings(g)
@@ -30,6 +32,9 @@ func (j *judge) queues() {
 	}
 
 	for _, r := range j.Reports {
+		if hasQueues && r.LeaseExpired {
+			j.lacks("some queues of broker %d: it has no contact with the active controller", r.Node)
+		}
 		if r.SkippedQueues > 0 {
 			j.lacks("%s on broker %d: too many to report", count(r.SkippedQueues, "queue partition"), r.Node)
 		}

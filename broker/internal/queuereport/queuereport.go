@@ -31,7 +31,7 @@ func (r Reporter) Serve(_ context.Context, c rpc.Call, rights rpc.Rights) (any, 
 	group := string(c.Data)
 	hidden := func(s queue.Status) bool { return !rights.May(acl.Describe, acl.Topic(s.Topic)) }
 	partitions := slices.DeleteFunc(r.QueuesOf(group), hidden)
-	report := queuestatus.Report{Blockers: queuestatus.TopBlockers(partitions)}
+	report := queuestatus.Report{Blockers: queuestatus.TopBlockers(partitions), LeaseExpired: !r.Set.Current()}
 	rules := r.RulesOf(group)
 	for _, s := range partitions {
 		report.Partitions = append(report.Partitions, queuestatus.Assess(s, rules))

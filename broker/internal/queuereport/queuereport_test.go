@@ -3,6 +3,7 @@ package queuereport
 import (
 	"testing"
 
+	"blumfeld/broker/replica"
 	"blumfeld/internal/kafka/rpc"
 	"blumfeld/internal/queue"
 	"blumfeld/internal/queue/queuestatus"
@@ -27,6 +28,7 @@ func TestReportHasOnlyDescribableTopics(t *testing.T) {
 			{Group: group, Topic: "hidden", Blockers: blockers}, {Group: group, Topic: "visible", Blockers: blockers},
 		}
 	}}
+	r.Set = new(replica.Set)
 	r.RulesOf = func(string) queue.Rules { return queue.Rules{Ordered: true} }
 	result, _, err := r.Serve(t.Context(), rpc.New(rpc.DescribeQueue, 0, nil, []byte("g")), describer{topic: "visible"})
 	if err != nil {

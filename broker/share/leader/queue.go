@@ -163,6 +163,7 @@ func (p *Partition) endIfDeposed() {
 func (l *Leader) QueueMemory() int64 { return l.queued.Load()*queue.RecordBytes + l.cache.Bytes() }
 
 // Queues returns the status of all loaded queues that this broker leads, sorted by group, topic and partition.
+// It omits those whose leader is isolated: they deliver nothing, and a new leader may have changed their state.
 func (l *Leader) Queues() []queue.Status {
 	l.mu.Lock()
 	partitions := slices.Collect(maps.Values(l.partitions))
@@ -193,6 +194,9 @@ func statuses(partitions []*Partition) (list []queue.Status) {
 func (p *Partition) status() (queue.Status, bool) {
 	c := p.leader.Config(p.key.Group)
 	if !c.Queue.Enabled() || p.replica.CheckLeader(p.epoch) != nil {
+		return queue.Status{}, false
+	}
+	if isolated := p.replica.CheckContact() != nil; isolated {
 		return queue.Status{}, false
 	}
 	end := visibleEnd(p.replica.Offsets(), c.ReadCommitted)

@@ -145,6 +145,22 @@ func TestQueueEndsWhenMembersForgetAMovedPartition(t *testing.T) {
 	})
 }
 
+func TestIsolatedLeaderReportsNoQueue(t *testing.T) {
+	testQueue(t, byKey(), func(r *rig, a *member) {
+		r.produce("k l")
+		a.maxRecords = 1
+		a.fetch()
+		replicated := r.replica.State()
+		replicated.Replicas, replicated.ISR = []int32{1, 2}, []int32{1, 2}
+		replicated.PartitionEpoch++
+		r.must(r.replica.Apply(replicated))
+		r.want("ready records during the lease", r.status().Ready, 1)
+		wait.Pass(2 * lease)
+		r.want("records", a.fetch(), "")
+		r.want("queues", r.Queues(), "[]")
+	})
+}
+
 func TestKeyIsFreedWhenSaved(t *testing.T) {
 	testQueue(t, byKey(), func(r *rig, a *member) {
 		r.produce("k k")

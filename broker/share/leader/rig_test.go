@@ -49,6 +49,9 @@ type rig struct {
 
 const group = "g"
 
+// lease is never renewed. That isolates the leader only if the partition has another replica.
+const lease = 10 * time.Second
+
 func newRig(t *testing.T, rules queue.Rules, changeLog ...func(*logstore.Config)) *rig {
 	t.Helper()
 	r := &rig{t: t, store: newGatedStore(), letters: make(map[int64]bool)}
@@ -113,8 +116,10 @@ func (r *rig) openReplica(logConfig logstore.Config) {
 	dir, err := logstore.OpenDir(disk, "/data", logstore.DirOptions{NodeID: 1, Now: time.Now})
 	r.must(err)
 	dir.SetTransactionVerification(false)
+	leaseStart := time.Now()
 	set := replica.NewSet(replica.SetOptions{
 		NodeID:          1,
+		Contact:         &replica.Contact{Confirmed: func() time.Time { return leaseStart }, Lasts: lease},
 		Dirs:            []*logstore.Dir{dir},
 		RecoveryThreads: func(*metadata.Image) int { return 1 },
 		Logger:          slog.New(slog.DiscardHandler),

@@ -35,6 +35,7 @@ func (p Reporter) addQueues(r *doctor.Report, rights rpc.Rights) {
 		r.Queues = append(r.Queues, queuestatus.Assess(s, rules))
 	}
 	r.SkippedQueues = len(all) - len(r.Queues)
+	r.LeaseExpired = !p.Set.Current()
 }
 
 // queueSettings returns nil for a group without queue settings.

@@ -21,6 +21,8 @@ const (
 type Report struct {
 	Partitions []Assessment // those that the broker leads and has loaded
 	Blockers   []Blocker    // see TopBlockers
+	// LeaseExpired means that the broker may have lost its partitions. A missing one may then be loaded elsewhere.
+	LeaseExpired bool
 }
 
 // Blocker is a record that blocks its key.

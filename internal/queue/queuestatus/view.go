@@ -21,7 +21,7 @@ type Availability string
 const (
 	Loaded    Availability = "loaded"
 	NotLoaded Availability = "not_loaded" // the leader responded, but no member is fetching from the partition
-	Unknown   Availability = "unknown"    // the partition has no leader, or the leader did not respond
+	Unknown   Availability = "unknown"    // the partition has no leader, or it is isolated or did not respond
 )
 
 // Text returns the availability in words.
@@ -48,7 +48,9 @@ func (q *Queue) Add(topic string, partition int32, report *Report) {
 		return
 	}
 
-	p.Availability = NotLoaded
+	if !report.LeaseExpired {
+		p.Availability = NotLoaded
+	}
 	matches := func(a Assessment) bool { return a.Topic == topic && a.Partition == partition }
 	if i := slices.IndexFunc(report.Partitions, matches); i >= 0 {
 		p.Availability = Loaded
@@ -91,7 +93,7 @@ func (q *Queue) Notes() (notes []string) {
 		notes = append(notes, "Not loaded: a leader tracks a queue only while members fetch from the partition.")
 	}
 	if has(Unknown) {
-		notes = append(notes, "Unknown: the partition has no leader, or its leader did not respond.")
+		notes = append(notes, "Unknown: the partition has no leader, or its leader is isolated or did not respond.")
 	}
 	return notes
 }
