@@ -10,11 +10,11 @@ const alarmInterval = 2 * time.Millisecond
 // loaded for days, during which the group can be reset or deleted, or the partition can move.
 const idleCheckInterval = 10 * time.Second
 
-// ring handles the alarm.
-func (p *Partition) ring() {
+// onTimer runs when the alarm fires.
+func (p *Partition) onTimer() {
 	p.expire()
 	if !p.leader.hasSessions(p.key.Group) {
-		p.endIfDeposed()
+		p.endIfEpochIsStale()
 		p.check()
 	}
 }
@@ -53,7 +53,7 @@ func (p *Partition) armAt(at time.Time) {
 	p.alarmAt = at
 	wait := at.Sub(p.leader.Now())
 	if p.alarm == nil {
-		p.alarm = time.AfterFunc(wait, func() { p.leader.run(p.ring) })
+		p.alarm = time.AfterFunc(wait, func() { p.leader.run(p.onTimer) })
 		return
 	}
 	p.alarm.Reset(wait)

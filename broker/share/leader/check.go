@@ -6,10 +6,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// check looks for a newer state in the store, in another goroutine. The leader calls it when a member adds the partition to its session. Perhaps an
-// administrator has deleted the group or has reset its offsets, while the leader kept the share partition for a client that hangs. The store refuses the
-// writes of such a share partition, but perhaps there is nothing to write. Without the check, the new member would then wait for ever. Members that
-// come during a check share the next one.
+// check looks for a newer state in the store, in the background. An administrator may have deleted the group or reset
+// its offsets while the share partition stayed loaded. The store would reject its writes, but there may be none. So
+// check runs in two cases:
+//   - A member adds the partition to its session. It could otherwise wait forever.
+//   - The alarm fires while the group has no sessions. A backoff could otherwise keep an obsolete state for days.
+//
+// Calls that arrive during a check share the next one.
 func (p *Partition) check() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -35,7 +38,7 @@ func (p *Partition) compareEpochs() {
 	}
 }
 
-// beginCheck reports whether a member has come since the last check.
+// beginCheck reports whether check was called since the last read of the store.
 func (p *Partition) beginCheck() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -36,8 +36,8 @@ type Partition struct {
 	full       bool                       // a member got nothing because the Window was full
 	queue      *queueState                // nil unless the group has queue settings; replaced only while `reading` is held too
 	waiters    map[*replica.Waiter]string // the waiting members
-	alarm      *time.Timer                // calls `expire`; nil if it was never needed
-	alarmAt    time.Time                  // when `alarm` rings; zero if it is not set
+	alarm      *time.Timer                // calls onTimer; nil if it was never needed
+	alarmAt    time.Time                  // when `alarm` fires; zero if it is not set
 	lastAlarm  time.Time
 
 	saving  bool          // a goroutine, or the handler of a request, writes changes
@@ -48,7 +48,7 @@ type Partition struct {
 	writingLetters bool // a goroutine writes dead letters
 
 	checking bool // a goroutine looks for a newer state in the store
-	recheck  bool // a member has come since this goroutine began its last read
+	recheck  bool // check was called since this goroutine began its last read
 }
 
 // Save is a write that contains the changes of one or more calls.

@@ -1,0 +1,44 @@
+package leader
+
+import "blumfeld/internal/queue"
+
+// logView identifies the conditions under which a queue has read its records. If it changes, they must be read again.
+type logView struct {
+	rules         queue.Rules
+	readCommitted bool
+	compactedTo   int64
+}
+
+// configure applies the group's current settings. q is nil if the group has no queue settings, or if an error or the
+// loading of the state prevents deliveries. The settings of a request are not used, because they can be outdated after a
+// long poll. The caller holds `reading`.
+func (p *Partition) configure() (q *queueState, isQueue bool, _ error) {
+	c := p.leader.Config(p.key.Group)
+	if p.queue == nil && !c.Queue.Enabled() {
+		return nil, false, nil
+	}
+	view := logView{rules: c.Queue, readCommitted: c.ReadCommitted, compactedTo: p.replica.Log().CleanedTo()}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.err != nil || p.window == nil {
+		return nil, true, p.err
+	}
+	if index := p.window.SetRules(c.Queue); p.queue == nil || p.queue.Queue != index {
+		p.queue.close()
+		p.queue = p.leader.newQueueState(index, view)
+		p.wake()
+	}
+	q = p.queue
+	if q == nil {
+		return nil, false, nil
+	}
+	compactedInWindow := view.compactedTo != q.view.compactedTo && view.compactedTo > p.window.Start()
+	if compactedInWindow || view.readCommitted != q.view.readCommitted {
+		q.chunks.Close()
+		q.chunks = p.leader.cache.NewPartition()
+		q.Recheck()
+	}
+	q.view = view
+	q.limit, q.maxLimit = p.leader.windowLimit(c.MaxRecords), c.MaxRecords
+	return q, true, nil
+}
