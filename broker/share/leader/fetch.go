@@ -117,6 +117,15 @@ func (f *Fetch) read() bool {
 	return found || failed == len(f.Results)
 }
 
+// refreshRules updates the queue settings after a wait, or a long poll would deliver records despite a new delay.
+func (f *Fetch) refreshRules() {
+	if rules := f.leader.Config(f.group).Queue; rules != f.Config.Queue {
+		c := *f.Config
+		c.Queue = rules
+		f.Config = &c
+	}
+}
+
 func (f *Fetch) shortenWait(limit time.Duration) {
 	if deadline := f.leader.Now().Add(limit); deadline.Before(f.Deadline) {
 		f.Deadline = deadline
@@ -175,6 +184,7 @@ func (f *Fetch) Wait(ctx context.Context) {
 	deadline := f.Deadline
 	timer := time.NewTimer(deadline.Sub(f.leader.Now()))
 	defer timer.Stop()
+	f.refreshRules()
 	for !f.Try() {
 		if f.Deadline.Before(deadline) {
 			deadline = f.Deadline
@@ -197,8 +207,10 @@ func (f *Fetch) Wait(ctx context.Context) {
 		select {
 		case <-w.Ready():
 			w.Reset(1)
+			f.refreshRules()
 			continue
 		case <-timer.C:
+			f.refreshRules()
 			f.Try()
 		case <-f.Interrupt:
 		case <-ctx.Done():

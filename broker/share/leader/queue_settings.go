@@ -10,13 +10,15 @@ type logView struct {
 }
 
 // configure applies the group's current settings. q is nil if the group has no queue settings, or if an error or the
-// loading of the state prevents deliveries. The settings of a request are not used, because they can be outdated after a
-// long poll. The caller holds `reading`.
-func (p *Partition) configure() (q *queueState, isQueue bool, _ error) {
-	c := p.leader.Config(p.key.Group)
-	if p.queue == nil && !c.Queue.Enabled() {
+// loading of the state prevents deliveries. The caller holds `reading`.
+//
+// The request's settings only spare an ordinary group the lookup. They never replace a queue, because requests from
+// before and after a change can alternate.
+func (p *Partition) configure(request *Config) (q *queueState, isQueue bool, _ error) {
+	if p.queue == nil && !request.Queue.Enabled() {
 		return nil, false, nil
 	}
+	c := p.leader.Config(p.key.Group)
 	view := logView{rules: c.Queue, readCommitted: c.ReadCommitted, compactedTo: p.replica.Log().CleanedTo()}
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -428,6 +428,30 @@ func TestChangingSettingsKeepsLocks(t *testing.T) {
 	})
 }
 
+func TestNewSettingsApplyToAWaitingFetch(t *testing.T) {
+	testQueue(t, queue.Rules{}, func(r *rig, a *member) {
+		start := time.Now()
+		waiting := a.poll(time.Hour)
+		synctest.Wait()
+		r.configure(func(c *Config) { c.Queue = queue.Rules{Delay: time.Minute} })
+		r.produce("k")
+		got := <-waiting
+		r.want("records and wait", []any{got, got.at.Sub(start)}, "[0 1m0s]")
+	})
+}
+
+func TestOrdinaryFetchLooksUpNoSettings(t *testing.T) {
+	testQueue(t, queue.Rules{}, func(r *rig, a *member) {
+		a.fetch() // loads the state
+		r.produce("k")
+		before := r.configReads.Load()
+		f := a.newFetch(time.Second)
+		f.Try()
+		r.want("records", a.decode(&f.Results[0]), "0")
+		r.want("lookups", r.configReads.Load()-before, 0)
+	})
+}
+
 // Pulsar 25996 and 10169.
 func TestEachRecordIsDeliveredAtItsDueTime(t *testing.T) {
 	testQueue(t, queue.Rules{TimeHeader: timeHeader}, func(r *rig, a *member) {

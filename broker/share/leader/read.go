@@ -45,7 +45,7 @@ func (p *Partition) Read(r Read) (Records, error) {
 	p.reading.Lock()
 	defer p.reading.Unlock()
 	a := &share.Acquisition{Member: r.Member, Now: p.leader.Now(), Config: &r.Config.Config, MaxRecords: r.MaxRecords, Exact: r.Exact, BatchSize: r.BatchSize}
-	q, isQueue, err := p.configure()
+	q, isQueue, err := p.configure(r.Config)
 	if q != nil {
 		return p.readQueue(q, a, r)
 	}

@@ -324,8 +324,7 @@ func (r response) offsets() (offsets []int64) {
 	return offsets
 }
 
-// poll starts a fetch.
-func (m *member) poll(maxWait time.Duration) <-chan response {
+func (m *member) newFetch(maxWait time.Duration) *Fetch {
 	f := &Fetch{
 		Read:      Read{Config: m.r.config.Load(), MaxBytes: 50 << 20, MaxRecords: m.maxRecords, BatchSize: m.maxRecords},
 		Deadline:  m.r.Now().Add(maxWait),
@@ -335,6 +334,12 @@ func (m *member) poll(maxWait time.Duration) <-chan response {
 	}
 	m.r.Fetch(f, m.session, m.wanted)
 	m.wanted = []Wanted{{Topic: m.r.replica.TopicID()}}
+	return f
+}
+
+// poll starts a fetch.
+func (m *member) poll(maxWait time.Duration) <-chan response {
+	f := m.newFetch(maxWait)
 	done := make(chan response, 1)
 	go func() {
 		f.Wait(m.ctx)
