@@ -201,6 +201,26 @@ func TestOrderWhileMembersJoinStallAndLeave(t *testing.T) {
 }
 
 // Parallel Consumer 318 and 183.
+// The load can finish between any two steps of a read. No schedule can be forced from outside, so each round races a
+// busy reader against the load of a new group.
+func TestOrderWhileTheStateLoads(t *testing.T) {
+	testQueue(t, byKey(), func(r *rig, _ *member) {
+		r.produce("k k")
+		read := Read{Member: "m", Config: r.config.Load(), MaxBytes: 1 << 20, MaxRecords: 10}
+		for round := range 250 {
+			name := fmt.Sprint("group", round)
+			m := r.joinGroup(name, read.Member)
+			p, _ := r.Partition(name, r.replica.TopicID(), r.replica)
+			var result Result
+			for len(result.Acquired) == 0 {
+				result.Records, result.Err = p.Read(read)
+				r.must(result.Err)
+			}
+			r.want("first delivery", m.decode(&result), "0")
+		}
+	})
+}
+
 func TestNullKeysRunInParallel(t *testing.T) {
 	testQueue(t, byKey(), func(r *rig, a *member) {
 		r.append(batch.NewBuilder(), keyed("-"), keyed("-"), keyed(""), keyed(""), keyed("-"))
