@@ -25,7 +25,7 @@ type Acquisition struct {
 	next int64 // the offset after the batch of the last call of Acquire or Skip
 	full bool  // the member gets no further records
 
-	taken int // number of records that a Queue has given the member
+	taken int // number of records that AcquireQueued has given the member
 
 	inNewLot bool // the last records of Acquired have begun a lot
 

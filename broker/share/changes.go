@@ -24,7 +24,7 @@ func (w *Window) Changes(epoch int32, buf []Batch) (Changes, bool) {
 	w.tidy(from, to)
 	w.moved, w.dirty, w.saving = false, span{}, true
 	if w.queue != nil {
-		w.queue.beginSave()
+		w.queue.BeginSave()
 	}
 	return c, true
 }
@@ -50,6 +50,6 @@ func (c *Changes) add(s span, p *progress) {
 func (w *Window) Saved() {
 	w.saving = false
 	if w.queue != nil {
-		w.queue.endSave()
+		w.queue.EndSave()
 	}
 }

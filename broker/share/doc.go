@@ -26,7 +26,7 @@
 // Acknowledged (processed by a member) and Archived (discarded without being accepted) are terminal states. The Window
 // starts at the first record that is not in a terminal state.
 //
-// If the group has queue settings, a [Queue] decides which Available records can be acquired.
+// If the group has queue settings, a [queue.Index] decides which Available records can be acquired.
 //
 // # Invariants
 //

@@ -8,21 +8,23 @@ import (
 	"blumfeld/internal/queue"
 )
 
-func orderedQueue(t *testing.T) (*Window, *Queue, *Config) {
+func orderedQueue(t *testing.T) (*Window, *queue.Index, *Config) {
 	w, err := Load(State{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := &Config{MaxDeliveries: 5, MaxRecords: 100, Lock: time.Minute, Queue: queue.Rules{Ordered: true}}
-	return w, w.SetRules(c.Queue), c
+	q := queue.NewIndex(c.Queue)
+	w.SetQueue(q)
+	return w, q, c
 }
 
 // A compacted log can have a gap of any size behind a stuck record.
 func TestQueueBoundsItsSpan(t *testing.T) {
 	const far = 1 << 40
 	w, q, c := orderedQueue(t)
-	q.Add(Read{End: 1, Records: []queue.Record{{Offset: 0}}}, c.MaxRecords)
-	q.Add(Read{BatchStart: far, End: far + 1, Records: []queue.Record{{Offset: far}}}, c.MaxRecords)
+	q.Add(queue.Read{End: 1, Records: []queue.Record{{Offset: 0}}}, c.MaxRecords)
+	q.Add(queue.Read{BatchStart: far, End: far + 1, Records: []queue.Record{{Offset: far}}}, c.MaxRecords)
 	if _, room := q.Unread(c.MaxRecords); room {
 		t.Error("the window has room")
 	}
@@ -36,12 +38,12 @@ func TestQueueBoundsItsSpan(t *testing.T) {
 	}
 }
 
-// A new Queue does not know the keys of the records that finished just before it.
+// A new index does not know the keys of the records that finished just before it.
 func TestNewQueueWaitsForPendingWrites(t *testing.T) {
 	w, q, c := orderedQueue(t)
 	records := []queue.Record{{Offset: 0, Keyed: true}, {Offset: 1, Keyed: true}}
-	q.Add(Read{End: 2, Records: records}, c.MaxRecords)
-	if !q.Acquire(&Acquisition{Member: "m", Config: c, MaxRecords: 1}, 0) {
+	q.Add(queue.Read{End: 2, Records: records}, c.MaxRecords)
+	if !w.AcquireQueued(&Acquisition{Member: "m", Config: c, MaxRecords: 1}, 0) {
 		t.Fatal("the first record is not ready")
 	}
 	if err := w.Acknowledge("m", []Acknowledgement{{Types: []int8{Accept}}}, c, time.Time{}); err != nil {
@@ -50,8 +52,9 @@ func TestNewQueueWaitsForPendingWrites(t *testing.T) {
 	for _, stage := range []func(){func() {}, func() { w.Changes(0, nil) }} {
 		stage()
 		c.Queue.Delay++
-		q = w.SetRules(c.Queue)
-		q.Add(Read{End: 2, Records: records[1:]}, c.MaxRecords)
+		q = queue.NewIndex(c.Queue)
+		w.SetQueue(q)
+		q.Add(queue.Read{End: 2, Records: records[1:]}, c.MaxRecords)
 		if q.Ready() > 0 {
 			t.Error("the successor is ready before the write")
 		}

@@ -19,8 +19,8 @@ type Window struct {
 	lots  []lot // sorted
 	moved bool  // `start` is not stored yet, so the next call of Changes must report a change
 
-	queue  *Queue // nil unless the group has queue settings
-	saving bool   // Changes has returned a write, and Saved was not called since
+	queue  *queue.Index // nil unless the group has queue settings
+	saving bool         // Changes has returned a write, and Saved was not called since
 
 	// A queue can have thousands of runs. These summaries let an acknowledgement skip most of them.
 	complete   int64 // number of records in a final state
@@ -131,25 +131,6 @@ func (w *Window) progressAt(offset int64) progress {
 	return progress{state: Available}
 }
 
-// nextUnfinished returns the first offset at or after from whose state is not final.
-func (w *Window) nextUnfinished(from int64) int64 {
-	from = max(from, w.start)
-	for i := w.find(from); i < len(w.runs) && w.runs[i].state.final(); i++ {
-		from = w.runs[i].end
-	}
-	return from
-}
-
-// firstInProgress returns the first offset in [from, to) that is acquired or Archiving, or `to` if there is none.
-func (w *Window) firstInProgress(from, to int64) int64 {
-	for i := w.find(from); i < len(w.runs) && max(from, w.first(i)) < to; i++ {
-		if state := w.runs[i].state; state == acquired || state == Archiving {
-			return max(from, w.first(i))
-		}
-	}
-	return to
-}
-
 // grow adds Available records, until the offset `end` is the end of the Window.
 func (w *Window) grow(end int64) {
 	if w.end() < end {
@@ -196,9 +177,9 @@ func (w *Window) changed(i int, before *progress) {
 	}
 	after := &w.runs[i].progress
 	if after.state.final() {
-		after.state, after.count = Archived, FinishedCount
+		after.state, after.count = Archived, queue.FinishedCount
 	}
-	w.queue.changed(w.spanOf(i), before, after)
+	w.updateQueue(w.spanOf(i), before, after)
 }
 
 // summarize adds w.runs[i] to the summaries.
@@ -268,15 +249,4 @@ func (w *Window) MoveStart(offset int64) {
 			*p = progress{state: Archived}
 		}
 	})
-}
-
-// AvailableBefore returns the number of offsets below the given one that no member holds and that are not finished.
-func (w *Window) AvailableBefore(offset int64) int64 {
-	n := max(offset-w.end(), 0)
-	for i := 0; i < len(w.runs) && w.first(i) < offset; i++ {
-		if w.runs[i].state == Available {
-			n += min(w.runs[i].end, offset) - w.first(i)
-		}
-	}
-	return n
 }

@@ -14,6 +14,7 @@ import (
 
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/state"
+	"blumfeld/internal/queue"
 )
 
 // Record is a decoded record. Key and Value are for package json. The value of a tombstone is nil.
@@ -190,7 +191,7 @@ func decodeShare(key, value []byte) (Record, error) {
 	}
 	batches := []batch{}
 	for _, b := range v.Batches {
-		if b.Delivery == share.Archived && b.Count == share.FinishedCount {
+		if b.Delivery == share.Archived && b.Count == queue.FinishedCount {
 			// A queue merges finished ranges, so their results and delivery counts are no longer known.
 			batches = append(batches, batch{b.First, b.Last, "finished", nil})
 			continue

@@ -9,6 +9,7 @@ import (
 
 	"blumfeld/broker/share"
 	"blumfeld/broker/share/state"
+	"blumfeld/internal/queue"
 )
 
 const offsets, transactions, shares = "__consumer_offsets", "__transaction_state", "__share_group_state"
@@ -25,7 +26,7 @@ func examples() []example {
 	update := &state.Record{Kind: state.Update, State: state.State{Complete: 2, LeaderEpoch: 1, State: share.State{
 		Start: 5, Batches: []share.Batch{
 			{First: 6, Last: 7, Delivery: share.Acknowledged, Count: 1},
-			{First: 9, Last: 20, Delivery: share.Archived, Count: share.FinishedCount},
+			{First: 9, Last: 20, Delivery: share.Archived, Count: queue.FinishedCount},
 		},
 	}}}
 	shareKey := update.AppendKey(nil, share.Key{Group: "g", TopicID: [16]byte{15: 1}})

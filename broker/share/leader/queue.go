@@ -3,13 +3,13 @@ package leader
 import (
 	"time"
 
-	"blumfeld/broker/share"
 	"blumfeld/broker/share/internal/chunk"
+	"blumfeld/internal/queue"
 )
 
 // queueState is the additional state of a share partition whose group has queue settings. Partition.mu guards it.
 type queueState struct {
-	*share.Queue
+	*queue.Index
 	leader *Leader
 	view   logView
 	chunks *chunk.Partition
@@ -22,12 +22,9 @@ type queueState struct {
 	deleted, invalidTimes occurrences // see queue.Status
 }
 
-func (l *Leader) newQueueState(index *share.Queue, view logView) *queueState {
-	if index == nil {
-		return nil
-	}
+func (l *Leader) newQueueState(view logView) *queueState {
 	return &queueState{
-		Queue:        index,
+		Index:        queue.NewIndex(view.rules),
 		leader:       l,
 		view:         view,
 		chunks:       l.cache.NewPartition(),

@@ -82,8 +82,7 @@ func (r *queueRead) trim(logStart int64) {
 	p := r.p
 	p.mu.Lock()
 	start := p.window.Start()
-	deleted := p.window.AvailableBefore(logStart)
-	p.window.MoveStart(logStart)
+	deleted := r.q.Trim(logStart)
 	r.q.deleted.add(deleted, r.a.Now)
 	p.mu.Unlock()
 	if deleted > 0 {
@@ -141,7 +140,7 @@ func (r *queueRead) add(c *chunk.Chunk, from int64) error {
 	if p.err != nil {
 		return p.err
 	}
-	invalid := q.Add(share.Read{
+	invalid := q.Add(queue.Read{
 		BatchStart: c.BatchStart, End: c.End, Records: c.Records[first:], Invisible: c.Invisible, Now: r.a.Now,
 	}, q.limit)
 	q.invalidTimes.add(invalid, r.a.Now)
@@ -159,7 +158,7 @@ func (r *queueRead) acquire(response *chunk.Response) error {
 	readLimit := r.bytesRead + readAheadBytes
 	for len(r.a.Acquired) == 0 || r.bytesRead < readLimit {
 		p.mu.Lock()
-		offset, ok := q.Next(r.a)
+		offset, ok := p.window.NextQueued(r.a)
 		err := p.err
 		p.mu.Unlock()
 		if err != nil || !ok {
@@ -179,7 +178,7 @@ func (r *queueRead) acquire(response *chunk.Response) error {
 		p.mu.Lock()
 		if !found {
 			q.Drop(offset, offset+1)
-		} else if q.Acquire(r.a, offset) {
+		} else if p.window.AcquireQueued(r.a, offset) {
 			response.Add(c, i)
 		}
 		p.mu.Unlock()

@@ -25,15 +25,14 @@ func (p *Partition) configure(request *Config) (q *queueState, isQueue bool, _ e
 	if p.err != nil || p.window == nil {
 		return nil, true, p.err
 	}
-	if index := p.window.SetRules(c.Queue); p.queue == nil || p.queue.Queue != index {
-		p.queue.close()
-		p.queue = p.leader.newQueueState(index, view)
-		p.wake()
-	}
-	q = p.queue
-	if q == nil {
+	if !c.Queue.Enabled() {
+		p.removeQueue()
 		return nil, false, nil
 	}
+	if p.queue == nil || !p.queue.view.rules.DescribesLike(c.Queue) {
+		p.replaceQueue(view)
+	}
+	q = p.queue
 	compactedInWindow := view.compactedTo != q.view.compactedTo && view.compactedTo > p.window.Start()
 	if compactedInWindow || view.readCommitted != q.view.readCommitted {
 		q.chunks.Close()
@@ -43,4 +42,20 @@ func (p *Partition) configure(request *Config) (q *queueState, isQueue bool, _ e
 	q.view = view
 	q.limit, q.maxLimit = p.leader.windowLimit(c.MaxRecords), c.MaxRecords
 	return q, true, nil
+}
+
+// replaceQueue starts a queue that has read nothing. The caller holds `reading` and mu.
+func (p *Partition) replaceQueue(view logView) {
+	p.queue.close()
+	p.queue = p.leader.newQueueState(view)
+	p.window.SetQueue(p.queue.Index)
+	p.wake()
+}
+
+// removeQueue returns to delivery by offset. The caller holds `reading` and mu.
+func (p *Partition) removeQueue() {
+	p.queue.close()
+	p.queue = nil
+	p.window.SetQueue(nil)
+	p.wake()
 }
