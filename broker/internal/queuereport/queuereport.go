@@ -59,12 +59,12 @@ func (r Reporter) readKey(b queuestatus.Blocker) *queuestatus.Key {
 		return nil
 	}
 	defer fetched.Slice.Release()
-	data, err := fetched.Slice.AppendTo(nil)
+	data, err := fetched.Slice.AppendVerified(nil)
 	if err != nil {
 		return nil
 	}
 	first, _, err := batch.Next(data)
-	if err != nil || first.Validate() != nil {
+	if err != nil {
 		return nil
 	}
 	for record, err := range first.RecordsUpTo(maxRecordBytes) {
