@@ -91,6 +91,7 @@ func TestPowerLossDurable(t *testing.T) {
 		{Op: powerloss.Write, Topic: powerloss.Rolling},
 		{Op: powerloss.Write, Topic: powerloss.Offsets},
 	}, records)
+	replays := 0
 	for cut := range *powerCuts {
 		cutAt := w.Sent() + records + random.IntN(2*records)
 		done := w.Run(
@@ -101,10 +102,18 @@ func TestPowerLossDurable(t *testing.T) {
 			t.Fatal(err)
 		}
 		disk.losePower(t)
+		journals, err := filepath.Glob(filepath.Join(dataDir, "journal-*"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		replays += len(journals)
 		w.Logf("power loss %d", cut+1)
 		b = start(t, o)
 		<-done
 		w.Finish()
+	}
+	if replays == 0 {
+		t.Error("no power loss has left a journal")
 	}
 }
 

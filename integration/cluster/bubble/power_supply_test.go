@@ -33,6 +33,7 @@ type powerSupply struct {
 	workload *powerloss.Workload
 	down     chan struct{} // gets a value after each cut
 
+	durable      bool
 	journalSyncs atomic.Int64
 
 	mu      sync.Mutex // also guards the processes and disks of the nodes
@@ -51,6 +52,7 @@ func newPowerSupply(c *nodes, o powerloss.Options, seed uint64) *powerSupply {
 	o.Addrs, o.Dial = c.Addrs(), c.client.Dial
 	s.workload = powerloss.Start(c.T, o)
 	c.T.Cleanup(func() { s.plan(nil) })
+	s.durable = o.Durable
 	if o.Durable {
 		c.awaitJournalFormat()
 	}
@@ -169,6 +171,14 @@ func (s *powerSupply) run(scripts []powerloss.Script, cuts ...powerCut) (reached
 	<-done
 	s.awaitReady()
 	return reached
+}
+
+// finish checks the final state. Durable brokers must also have used the journal, or the test has not covered it.
+func (s *powerSupply) finish() {
+	s.workload.Finish()
+	if s.durable && s.journalSyncs.Load() == 0 {
+		s.cluster.T.Error("no broker has synced a journal")
+	}
 }
 
 func (s *powerSupply) awaitCut(scriptsDone <-chan struct{}) (reached bool) {

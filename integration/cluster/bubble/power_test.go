@@ -108,7 +108,7 @@ func TestPowerLossAtSyncPoints(t *testing.T) {
 					s := newPowerSupply(powerCluster(t, test.size, 0, property), o, seed+uint64(point))
 					s.workload.Logf("the cut is planned for sync point %d", point)
 					reached = s.run(scripts, powerCut{nodes: test.victims, after: point, downtime: time.Millisecond})
-					s.workload.Finish()
+					s.finish()
 				})
 			}
 		})
@@ -184,7 +184,7 @@ func runPowerSeed(t *testing.T, seed uint64) {
 		s.run(scripts, cuts...)
 		s.workload.Check()
 	}
-	s.workload.Finish()
+	s.finish()
 }
 
 // randomPowerCuts returns a cut, and sometimes a second one that hits the same nodes during or soon after recovery.

@@ -36,7 +36,7 @@ type sweepScenario struct {
 	name     string
 	replicas []int32 // nil for a single node
 	twoDirs  bool    // otherwise the seed decides
-	durable  bool    // otherwise the seed decides
+	journal  bool    // it must use the journal, so the brokers are durable
 	// prepare runs before the fault. If it ends the first node, that node starts during the fault.
 	prepare func(*sweep) sweepStep
 }
@@ -58,9 +58,9 @@ func sweepScenarios() []sweepScenario {
 		{name: "full-truncation", replicas: []int32{1, 2}, prepare: (*sweep).fullTruncation},
 		{name: "move-in", replicas: []int32{2}, prepare: (*sweep).moveIn},
 		{name: "move-out", replicas: []int32{1}, prepare: (*sweep).moveOut},
-		{name: "journal-append", durable: true, prepare: (*sweep).journalAppend},
-		{name: "journal-replay", durable: true, prepare: (*sweep).journalReplay},
-		{name: "journal-follower", durable: true, replicas: []int32{2, 1}, prepare: (*sweep).journalAppend},
+		{name: "journal-append", journal: true, prepare: (*sweep).journalAppend},
+		{name: "journal-replay", journal: true, prepare: (*sweep).journalReplay},
+		{name: "journal-follower", journal: true, replicas: []int32{2, 1}, prepare: (*sweep).journalAppend},
 	}
 }
 
@@ -95,7 +95,7 @@ func newSweep(t *testing.T, scenario sweepScenario, seed uint64, disk *faultyDis
 		s.node[0].properties = append(s.node[0].properties, "log.dirs="+dataDir+","+sweepSecondDir)
 	}
 	s.node[0].inject = disk.inject
-	s.durable = s.Random.IntN(4) == 0 || scenario.durable || *sweepDurable
+	s.durable = s.Random.IntN(4) == 0 || scenario.journal || *sweepDurable
 	for i := range s.node {
 		s.setDurable(i, s.durable)
 	}

@@ -44,6 +44,9 @@ func TestErrorSweep(t *testing.T) {
 			if len(faults) == 0 {
 				t.Fatal("the scenario has no file operation")
 			}
+			if scenario.journal && !counter.usedJournal {
+				t.Fatal("the scenario has no operation on a journal")
+			}
 			if !*sweepAll {
 				faults = []fileFault{counter.randomFault(rand.New(rand.NewPCG(seed, 0)))}
 			}
@@ -96,11 +99,16 @@ type faultyDisk struct {
 	counts   [len(fileErrors)]int
 	failed   vfs.Op // the first one
 	failedAt time.Time
+
+	usedJournal bool // while armed
 }
 
 func (d *faultyDisk) inject(op vfs.Op) (err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.armed && isJournal(op.Path) {
+		d.usedJournal = true
+	}
 	for i, e := range fileErrors {
 		if !d.armed || (e.kinds != nil && !slices.Contains(e.kinds, op.Kind)) {
 			continue

@@ -24,8 +24,10 @@ func (w *Workload) Finish() {
 	w.t.Helper()
 	w.await(w.inSync)
 	if w.history.durable {
-		// A share group receives this record after any that it wrongly receives again.
-		w.probe.run(w.t.Context(), Script{{Op: Write, Topic: Quiet}})
+		// A share group receives these records after any that it wrongly receives again. Only the first flush of a log
+		// bypasses the journal.
+		write := Step{Op: Write, Topic: Quiet}
+		w.probe.run(w.t.Context(), Script{write, write})
 	}
 	for _, topic := range topicNames {
 		w.await(func() error { return w.stable(topic) })
