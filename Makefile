@@ -31,7 +31,7 @@ LONG_PACKAGES = $(call ADDED_BY,synctests,long)
 SYSTEM_PACKAGES = $(filter-out %/compat/tier %/compat/mirror %/compat/windows,$(call ADDED_BY,,system))
 
 .DEFAULT_GOAL := help
-.PHONY: help build install uninstall install-jars install-wheel install-npm dist cluster image test test-long coverage vulncheck check-all test-system failover race race-core fuzz lint platforms compat bench bench-queues soak torture update scale scale-cluster
+.PHONY: help build install uninstall install-jars install-wheel install-npm dist cluster image test test-long coverage vulncheck check-all test-system failover race race-core fuzz lint platforms compat bench bench-self bench-queues soak torture update scale scale-cluster
 
 help: ## list all targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -133,8 +133,11 @@ platforms: ## vet and compile for macOS and Linux on arm64, and for Windows
 compat: ## test with real clients; QUICK=1 skips slow cases; BROKERS=3 starts a cluster; CLIENTS="kcat …" selects suites; COMPAT_ADDR=host:port tests a running broker
 	go run ./compat $(CLIENTS)
 
-bench: ## benchmark against Apache Kafka and update docs/reference/performance.md, its chart and the README table; ROWS=groups,start selects rows; needs java and mvn; takes up to 90 minutes
+bench: ## benchmark against Apache Kafka and update docs/reference/performance.md, its chart and the README table; ROWS=start,durable selects rows; needs java, mvn and 20 GiB of disk; takes an hour
 	go run ./integration/bench -rows "$(ROWS)" -report docs/reference/performance.md -readme README.md
+
+bench-self: ## benchmark Blumfeld against itself, and fail if either side wins; ROWS selects rows; takes about 40 minutes
+	go run ./integration/bench -self -rows "$(ROWS)"
 
 bench-queues: ## benchmark key order in a share group and update docs/reference/performance.md; takes about 15 minutes
 	go run ./integration/bench -queues -report docs/reference/performance.md
@@ -151,5 +154,5 @@ soak: ## run three nodes under light load with periodic kills for SOAK=1h; fails
 update: ## test a rolling upgrade from the last release in compat/promises/commits; needs a full git clone
 	go test -tags history ./compat/promises -count=1 -timeout 30m -v -run '^TestUpdate$$' -seed $(SEED)
 
-torture: ## run long tests with random faults; SEEDS=5000 sets the number of simulated clusters, with and without tiered storage, and scales the other fake-time tests; HISTORIES=2m and TXNS=5m set the duration of the logstore and transaction tests; ROUNDS=10 sets the kills per process test; OPERATORS=100 sets the number of operator histories; SEED=n replays a seed; FAILED=1 reruns failed suites
+torture: ## run long tests with random faults; SEEDS=5000 sets the number of simulated clusters, with and without tiered storage, and scales the other fake-time tests; HISTORIES=2m and TXNS=5m set the duration of the logstore and transaction tests; ROUNDS=10 sets the kills per process test, and half the number of power losses on ext4; OPERATORS=100 sets the number of operator histories; SEED=n replays a seed; FAILED=1 reruns failed suites
 	@SEED=$(SEED) SEEDS=$(SEEDS) ROUNDS=$(ROUNDS) HISTORIES=$(HISTORIES) OPERATORS=$(OPERATORS) TXNS=$(TXNS) .ci/torture

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,7 +14,7 @@ import (
 
 // newTopic creates a topic with a unique name and waits until its partitions serve requests.
 func newTopic(ctx context.Context, addr string, partitions int32, configs ...kmsg.CreateTopicsRequestTopicConfig) (string, error) {
-	name := "bench-" + strconv.FormatInt(time.Now().UnixNano(), 36)
+	name := uniqueName(0)
 	if err := createTopic(ctx, addr, name, partitions, configs...); err != nil {
 		return "", err
 	}

@@ -16,17 +16,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The bare loop is the baseline of a broker's CPU time. It speaks just enough of the protocol for the same clients, and otherwise only moves bytes.
+// The bare loop is the baseline for a broker's CPU time. It is untuned, so it is not a lower bound. It speaks just
+// enough of the protocol for the same clients, and otherwise only moves bytes.
 //
-//   - It reads a Produce request, checks the CRC-32C of each batch, decompresses it, and appends it to its partition's file with one write.
-//     It looks at no record, and leaves the writing of its pages to the kernel.
-//   - It answers a Fetch request with one vectored write from the mapped files.
-//   - With followers, it sends each Produce request to them, and waits for their responses.
+//   - It reads a Produce request, checks the CRC-32C of each batch, decompresses it, and appends it to its partition's
+//     file with one write. It looks at no record, and leaves writeback to the kernel.
+//   - It serves a Fetch request with one vectored write from the mapped files.
 //
-// The bare loop is this program in a further process. So the kernel counts its costs in the same way as the costs of a broker.
+// The bare loop is this program in another process, so the kernel counts its costs in the same way as a broker's.
 
 const (
-	bareLoop = "bare loop"
+	baseline = "baseline"
 	// bareCommand is the argument that starts this program as a bare loop.
 	bareCommand = "bare-loop"
 	// bareBuffer is larger than any request of the bench.
@@ -34,34 +34,15 @@ const (
 )
 
 // newBare prepares a bare loop that stores its files in dir.
-func newBare(dir string) *broker { return bareNode(dir, nil) }
-
-// bareCluster prepares a leader with its followers.
-func bareCluster(dir string) *broker {
-	followers := []*broker{newBare(dir), newBare(dir)}
-	leader := bareNode(dir, followers)
-	c := clusterOf(append([]*broker{leader}, followers...))
-	c.start = func(ctx context.Context) error {
-		for _, n := range slices.Backward(c.nodes) {
-			if err := n.start(ctx); err != nil {
-				return err
-			}
-		}
-		c.addr = leader.addr
-		return nil
-	}
-	return c
-}
-
-func bareNode(dir string, followers []*broker) *broker {
+func newBare(dir string) *broker {
 	var running *exec.Cmd
-	b := &broker{name: bareLoop}
+	b := &broker{name: baseline}
 	b.start = func(context.Context) error {
 		self, err := os.Executable()
 		if err != nil {
 			return err
 		}
-		cmd := exec.Command(self, append([]string{bareCommand, dir}, (&broker{nodes: followers}).addrs()...)...)
+		cmd := exec.Command(self, bareCommand, dir)
 		cmd.Stderr = os.Stderr
 		out, err := cmd.StdoutPipe()
 		if err != nil {
@@ -87,17 +68,17 @@ func bareNode(dir string, followers []*broker) *broker {
 }
 
 // runBare prints the address of the bare loop and serves until the process is killed.
-func runBare(dir string, followers []string) error {
+func runBare(dir string) error {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
 	}
 	fmt.Println(l.Addr())
-	return serveBare(l, dir, followers)
+	return serveBare(l, dir)
 }
 
 // serveBare serves until the listener is closed. It returns when all connections have ended.
-func serveBare(l net.Listener, dir string, followers []string) error {
+func serveBare(l net.Listener, dir string) error {
 	b := &bare{dir: dir, addr: l.Addr().(*net.TCPAddr)}
 	var serving sync.WaitGroup
 	defer b.deleteTopic()
@@ -109,25 +90,15 @@ func serveBare(l net.Listener, dir string, followers []string) error {
 		}
 		serving.Go(func() {
 			defer conn.Close()
-			if err := b.serve(conn, followers); !errors.Is(err, io.EOF) && !errors.As(err, new(*net.OpError)) {
-				fmt.Fprintln(os.Stderr, bareLoop+":", err)
+			if err := b.serve(conn); !errors.Is(err, io.EOF) && !errors.As(err, new(*net.OpError)) {
+				fmt.Fprintln(os.Stderr, baseline+":", err)
 			}
 		})
 	}
 }
 
-func (b *bare) serve(conn net.Conn, followers []string) error {
-	var copies []*wire
-	for _, addr := range followers {
-		w, err := dial(context.Background(), addr)
-		if err != nil {
-			return err
-		}
-		defer w.Close()
-		copies = append(copies, w)
-	}
+func (b *bare) serve(conn net.Conn) error {
 	in, c := bufio.NewReader(conn), &bareConn{bare: b}
-	defer c.close()
 	var frame []byte
 	for {
 		head, err := in.Peek(4)
@@ -147,22 +118,11 @@ func (b *bare) serve(conn net.Conn, followers []string) error {
 			return err
 		}
 		id := binary.BigEndian.Uint32(frame[correlationAt:])
-		var waiting []*wire
-		if key := kmsg.Key(req.Key()); key == kmsg.Produce || key == kmsg.CreateTopics || key == kmsg.DeleteTopics {
-			waiting = copies
-		}
-		for _, w := range waiting {
-			err = errors.Join(err, w.write(frame))
-		}
-		out, failed := c.answer(req, id)
-		for _, w := range waiting {
-			_, lost := w.receive(w.id)
-			err = errors.Join(err, lost)
-		}
-		if err = errors.Join(err, failed); err == nil {
-			_, err = out.WriteTo(conn)
-		}
+		out, err := c.answer(req, id)
 		if err != nil {
+			return err
+		}
+		if _, err := out.WriteTo(conn); err != nil {
 			return err
 		}
 	}

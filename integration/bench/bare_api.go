@@ -1,18 +1,14 @@
 package main
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"net"
 	"time"
 
 	"github.com/klauspost/compress/s2"
-	"github.com/klauspost/compress/zstd"
-	"github.com/pierrec/lz4/v4"
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -21,14 +17,6 @@ import (
 type bareConn struct {
 	*bare
 	out, records []byte
-	lz4          *lz4.Reader
-	zstd         *zstd.Decoder
-}
-
-func (c *bareConn) close() {
-	if c.zstd != nil {
-		c.zstd.Close()
-	}
 }
 
 // answer returns a whole response. It is valid until the next call.
@@ -119,27 +107,13 @@ func (c *bareConn) produce(req *kmsg.ProduceRequest, resp *kmsg.ProduceResponse)
 	return nil
 }
 
-// decompress has the libraries of Blumfeld's own check.
+// decompress uses the same library as Blumfeld.
 func (c *bareConn) decompress(batch []byte) (err error) {
-	const snappyCodec, zstdCodec = 2, 4
-	codec, payload := batch[crcFrom+1]&7, batch[batchHead:]
-	if codec != 0 && c.records == nil {
-		c.records, c.lz4 = make([]byte, bareBuffer), lz4.NewReader(nil)
-		if c.zstd, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1)); err != nil {
-			return err
-		}
-	}
-	switch codec {
+	const snappyCodec = 2
+	switch codec := batch[crcFrom+1] & 7; codec {
 	case 0:
 	case snappyCodec:
-		_, err = s2.Decode(c.records, payload)
-	case lz4Codec:
-		c.lz4.Reset(bytes.NewReader(payload))
-		if _, err = io.ReadFull(c.lz4, c.records); err == io.ErrUnexpectedEOF {
-			err = nil // the buffer is larger
-		}
-	case zstdCodec:
-		_, err = c.zstd.DecodeAll(payload, c.records[:0])
+		c.records, err = s2.Decode(c.records[:cap(c.records)], batch[batchHead:])
 	default:
 		err = fmt.Errorf("codec %d is not supported", codec)
 	}

@@ -9,19 +9,20 @@ import (
 	"net"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // startBare runs a bare loop (bare.go) in this process until the test ends. It returns the address of the loop.
-func startBare(t *testing.T, followers ...string) string {
+func startBare(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir, served := t.TempDir(), make(chan error, 1)
-	go func() { served <- serveBare(l, dir, followers) }()
+	go func() { served <- serveBare(l, dir) }()
 	t.Cleanup(func() {
 		l.Close()
 		if err := <-served; !errors.Is(err, net.ErrClosed) {
@@ -31,16 +32,15 @@ func startBare(t *testing.T, followers ...string) string {
 	return l.Addr().String()
 }
 
-// A real client gets back from the bare loop and from its follower what it has written, with each codec.
+// A real client gets back from the bare loop what it has written, with each codec.
 func TestBareLoop(t *testing.T) {
-	follower := startBare(t)
-	addr := startBare(t, follower)
+	addr := startBare(t)
 	topic, err := newTopic(t.Context(), addr, 2)
 	if err != nil {
 		t.Fatal(err)
 	}
-	j, sent := newKeyedJSON(), 0
-	for _, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
+	j, sent := newKeyedJSON(jsonBytes), 0
+	for _, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.SnappyCompression()} {
 		cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(codec))
 		if err != nil {
 			t.Fatal(err)
@@ -54,36 +54,51 @@ func TestBareLoop(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, addr := range []string{addr, follower} {
-		cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ConsumeTopics(topic))
-		if err != nil {
+	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ConsumeTopics(topic))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cl.Close)
+	for seen := make(map[int]bool); len(seen) < sent; {
+		fetches := cl.PollFetches(t.Context())
+		if err := fetches.Err(); err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(cl.Close)
-		for seen := make(map[int]bool); len(seen) < sent; {
-			fetches := cl.PollFetches(t.Context())
-			if err := fetches.Err(); err != nil {
-				t.Fatal(err)
+		for r := range fetches.RecordsAll() {
+			i := slices.IndexFunc(j.keys, func(key []byte) bool { return bytes.Equal(key, r.Key) })
+			if i < 0 || seen[i] || !bytes.Equal(r.Value, j.values[i]) {
+				t.Fatalf("the record %s is wrong, or comes twice", r.Key)
 			}
-			for r := range fetches.RecordsAll() {
-				i := slices.IndexFunc(j.keys, func(key []byte) bool { return bytes.Equal(key, r.Key) })
-				if i < 0 || seen[i] || !bytes.Equal(r.Value, j.values[i]) {
-					t.Fatalf("the record %s is wrong, or comes twice", r.Key)
-				}
-				seen[i] = true
-			}
+			seen[i] = true
 		}
 	}
 }
 
-// The light client fills a topic of the bare loop, and gets full responses.
-func TestReader(t *testing.T) {
-	r, err := filled(t.Context(), load{bytes: 4 << 20}, &broker{addr: startBare(t)})
-	if err == nil {
-		err = r.read(t.Context(), 4, 2)
+func TestReadBatches(t *testing.T) {
+	b := &broker{addr: startBare(t)}
+	topic, batches, err := newBacklog(t.Context(), b, 1, 4*megabyte)
+	if err != nil {
+		t.Fatal(err)
 	}
-	if err != nil || r.responses != 4 {
-		t.Errorf("a pass has %d responses, want 4; error: %v", r.responses, err)
+	if err := readBatches(t.Context(), b.addr, topic, batches); err != nil {
+		t.Error(err)
+	}
+	if readBatches(t.Context(), b.addr, topic, batches+1) == nil {
+		t.Error("reading beyond the backlog succeeded")
+	}
+}
+
+// Each record that is due after the lead-in counts once, however fast the host is.
+func TestPaceCountsEachRecord(t *testing.T) {
+	p, err := topicShape{partitions: 2}.producer(t.Context(), &broker{addr: startBare(t)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close()
+	const rate = 1000.0 * recordBytes / megabyte // a record every millisecond
+	h, _, err := p.pace(t.Context(), rate, 10*time.Millisecond, 50*time.Millisecond)
+	if err != nil || h.count() != 50 {
+		t.Errorf("got %d latencies, want 50; error: %v", h.count(), err)
 	}
 }
 
@@ -95,7 +110,7 @@ func TestPumpEndsWithAnError(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer w.Close()
-	request := w.encode(produceRequest("t", 1, encodeBatch(noise.values(1, 10), false), 0))
+	request := w.encode(produceRequest("t", encodeBatch(noise.values(1, 10)), 1))
 	refused := errors.New("refused")
 	err = w.pump(3, func(int) []byte { return request }, func(i int, _ []byte) error {
 		if i == 10 {

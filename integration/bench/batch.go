@@ -1,14 +1,11 @@
 package main
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
 	"time"
-
-	"github.com/pierrec/lz4/v4"
 )
 
 // payload is the kind of values that a row produces.
@@ -42,13 +39,12 @@ const (
 	batchHead  = 61 // bytes of a record batch before its records
 	crcAt      = 17
 	crcFrom    = 21
-	lz4Codec   = 3
 	noProducer = -1
 )
 
 // encodeBatch returns a record batch (magic 2) of records without keys. It has no producer id, so a client can send
 // it any number of times.
-func encodeBatch(values [][]byte, compress bool) []byte {
+func encodeBatch(values [][]byte) []byte {
 	var records []byte
 	for i, v := range values {
 		r := []byte{0} // attributes
@@ -61,15 +57,6 @@ func encodeBatch(values [][]byte, compress bool) []byte {
 		records = binary.AppendVarint(records, int64(len(r)))
 		records = append(records, r...)
 	}
-	attributes := uint16(0)
-	if compress {
-		var packed bytes.Buffer
-		w := lz4.NewWriter(&packed)
-		w.Apply(lz4.BlockSizeOption(lz4.Block64Kb), lz4.ChecksumOption(false)) // as Kafka's clients do
-		w.Write(records)                                                       // writes to a Buffer never fail
-		w.Close()
-		records, attributes = packed.Bytes(), lz4Codec
-	}
 	now := uint64(time.Now().UnixMilli())
 	none := int64(noProducer)
 	b := make([]byte, 0, batchHead+len(records))
@@ -78,7 +65,7 @@ func encodeBatch(values [][]byte, compress bool) []byte {
 	b = binary.BigEndian.AppendUint32(b, 0) // leader epoch
 	b = append(b, 2)                        // magic
 	b = binary.BigEndian.AppendUint32(b, 0) // CRC
-	b = binary.BigEndian.AppendUint16(b, attributes)
+	b = binary.BigEndian.AppendUint16(b, 0) // attributes
 	b = binary.BigEndian.AppendUint32(b, uint32(len(values)-1))
 	b = binary.BigEndian.AppendUint64(b, now)
 	b = binary.BigEndian.AppendUint64(b, now)
@@ -96,12 +83,4 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli) // immutable
 // setChecksum sets the checksum of a batch.
 func setChecksum(b []byte) {
 	binary.BigEndian.PutUint32(b[crcAt:], crc32.Checksum(b[crcFrom:], castagnoli))
-}
-
-// count formats a number with a noun: "1 group", "500 groups".
-func count(n int, what string) string {
-	if n != 1 {
-		what += "s"
-	}
-	return show(float64(n)) + " " + what
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -49,6 +48,5 @@ func blumfeldNode(o process.Options) *broker {
 		}
 		return running.Kill()
 	}
-	b.reset = func(context.Context) error { return os.RemoveAll(o.Dir) }
 	return b
 }

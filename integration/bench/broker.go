@@ -18,23 +18,17 @@ const (
 type broker struct {
 	name      string
 	addr      string
-	loadAddr  string // for the load of produce and fetch rows, if it is not addr
+	tlsAddr   string // for `dial`; empty without a TLS listener
 	dir       string // directory of its data
 	binary    string // path of the program; empty unless it is a Blumfeld
 	pid       int
 	keptTopic string    // a topic that the next run of the same row uses again
-	keptRuns  int       // that have written to it
 	began     time.Time // time of its latest start
 	nodes     []*broker // the brokers of a cluster (clusters.go); nil for a single broker
-	faults    int       // that a cluster has had
-
-	site       *mirrorSite // nil before the first row about mirrors
-	companions []*broker   // processes that are discarded with it
 
 	start func(context.Context) error // sets `pid` and `began`
 	stop  func(context.Context) error
 	kill  func(context.Context) error // ends the process with SIGKILL
-	reset func(context.Context) error // deletes the data of a stopped broker, so that the next start is like a first start; nil for the bare loop
 }
 
 func (b *broker) restart(ctx context.Context) error {
@@ -59,28 +53,16 @@ func (b *broker) usage() (sum process.Usage, err error) {
 			return process.Usage{}, err
 		}
 		sum.CPU += u.CPU
+		sum.RSS += u.RSS
 		sum.RSSAnon += u.RSSAnon
 	}
 	return sum, nil
 }
 
-// keep returns the topic that all runs of the current row use. The first call creates it, and calls `fill` unless it is nil.
-func (b *broker) keep(ctx context.Context, partitions int32, fill func(topic string) error) (_ string, err error) {
-	if b.keptTopic == "" {
-		if b.keptTopic, err = newTopic(ctx, b.addr, partitions); err == nil && fill != nil {
-			err = fill(b.keptTopic)
-		}
-	}
-	return b.keptTopic, err
-}
-
-func (b *broker) deleteKeptTopic(ctx context.Context) error {
-	if b.keptTopic == "" {
-		return nil
-	}
-	topic := b.keptTopic
-	b.keptTopic, b.keptRuns = "", 0
-	return deleteTopic(ctx, b.addr, topic)
+// memoryOf returns RSS, and the part of it that is not backed by files.
+func memoryOf(b *broker) ([]measured, error) {
+	u, err := b.usage()
+	return []measured{resident.is(float64(u.RSS) / megabyte), anonymous.is(float64(u.RSSAnon) / megabyte)}, err
 }
 
 // cost is the time that a piece of work took.
@@ -111,9 +93,9 @@ func (c cost) perGiB(bytes float64) float64 { return c.cpu / (bytes / (1 << 30))
 
 // speedOf and cpuOf return the figures of work that has moved some bytes.
 func (c cost) speedOf(bytes int) measured {
-	return measured{throughput, c.perSecond(float64(bytes) / (1 << 20))}
+	return throughput.is(c.perSecond(float64(bytes) / megabyte))
 }
-func (c cost) cpuOf(bytes int) measured { return measured{cpuPerGiB, c.perGiB(float64(bytes))} }
+func (c cost) cpuOf(bytes int) measured { return cpuPerGiB.is(c.perGiB(float64(bytes))) }
 
 // deletionDelay is a setting of both brokers. By default they delete the files of a deleted topic a minute later, while
 // the bench measures another row. With this setting the files are gone before the next row begins.

@@ -14,7 +14,7 @@ import (
 const clusterSize = 3
 
 // clusterSettings are the settings of both clusters. The other settings are the defaults.
-var clusterSettings = []string{deletionDelay, "default.replication.factor=3", "min.insync.replicas=2"}
+var clusterSettings = append([]string{"default.replication.factor=3", "min.insync.replicas=2"}, loadSettings...)
 
 // blumfeldCluster returns a cluster that does not run yet. Only the first node gets the arguments `args`.
 func blumfeldCluster(binary, work string, args ...string) (*broker, error) {
@@ -49,8 +49,7 @@ func kafkaCluster(ctx context.Context, work, launcher string) (*broker, error) {
 		n.cluster = strings.Join(ports, " ")
 		brokers = append(brokers, n.broker())
 	}
-	c := clusterOf(brokers)
-	return c, c.reset(ctx)
+	return clusterOf(brokers), nil
 }
 
 // clusterOf returns a broker that stands for a whole cluster. It has the address of the first node.
@@ -69,7 +68,6 @@ func clusterOf(nodes []*broker) *broker {
 		start: func(ctx context.Context) error { return each(func(n *broker) error { return n.start(ctx) }) },
 		stop:  func(ctx context.Context) error { return each(func(n *broker) error { return n.stop(ctx) }) },
 		kill:  func(ctx context.Context) error { return each(func(n *broker) error { return n.kill(ctx) }) },
-		reset: func(ctx context.Context) error { return each(func(n *broker) error { return n.reset(ctx) }) },
 	}
 }
 

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"slices"
+	"fmt"
 	"time"
 )
 
@@ -12,51 +12,70 @@ const (
 	higherIsBetter direction = "more"
 )
 
-// figure is a measured quantity. Each figure that a run returns is a line on the page.
+// figure is a measured quantity. One without a direction describes a run, and is not compared.
 type figure struct {
 	name, unit string
 	direction
 }
 
-// cpuName is the name of each figure of CPU time.
-const cpuName = "CPU"
-
 var (
 	throughput = speed("MB/s")
-	cpuPerGiB  = figure{cpuName, "s/GiB", lowerIsBetter}
+	cpuPerGiB  = figure{"CPU", "s/GiB", lowerIsBetter}
+	idleCPU    = figure{"CPU", "ms/s", lowerIsBetter}
 	duration   = figure{"time", "ms", lowerIsBetter}
+	latency    = figure{"latency", "ms", lowerIsBetter}
+	resident   = figure{"RSS", "MiB", lowerIsBetter}
+	anonymous  = figure{"anonymous memory", "MiB", lowerIsBetter}
 
-	p50  = figure{"p50", "ms", lowerIsBetter}
-	p99  = figure{"p99", "ms", lowerIsBetter}
-	p999 = figure{"p99.9", "ms", lowerIsBetter}
-)
-
-// Marks are figures without a value. The page shows their names beside the verdict.
-var (
-	notWarm    = figure{name: "not fully warm"}
+	// compiling is the share of one CPU that each JVM's JIT compilers used during a run.
+	compiling = figure{name: "JIT compilation", unit: "CPUs"}
+	// The figures below are only present or absent.
 	overloaded = figure{name: "overloaded"}
+	cached     = figure{name: "partly cached"}
+	failure    = figure{name: "failed"}
 )
 
 func speed(unit string) figure { return figure{"throughput", unit, higherIsBetter} }
 
-func (f figure) isMark() bool { return f.direction == "" }
-
+// measured is a figure from one run. A latency has a histogram instead of a value.
 type measured struct {
 	figure
-	value float64
+	value     float64
+	histogram histogram
 }
 
-func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
+func (f figure) is(value float64) measured { return measured{figure: f, value: value} }
 
-// percentiles returns some of p50, p99 and p999. It adds a mark if most requests have waited in a queue that grows.
-func percentiles(took []time.Duration, period time.Duration, which ...figure) (list []measured) {
-	slices.Sort(took)
-	for _, f := range which {
-		permille := map[figure]int{p50: 500, p99: 990, p999: 999}[f]
-		list = append(list, measured{f, ms(took[len(took)*permille/1000])})
+func (f figure) from(h histogram) measured { return measured{figure: f, histogram: h} }
+
+func (f figure) of(times []time.Duration) measured {
+	var h histogram
+	for _, d := range times {
+		h.record(d)
 	}
-	if took[len(took)/2] > period/10 {
-		list = append(list, measured{figure: overloaded})
+	return f.from(h)
+}
+
+// metric is a line of a table: a figure, or one percentile of it.
+type metric struct {
+	figure
+	permille int // 0 unless the figure has histograms
+}
+
+var p50, p99, p999 = metric{latency, 500}, metric{latency, 990}, metric{latency, 999}
+
+func metrics(figures ...figure) (list []metric) {
+	for _, f := range figures {
+		list = append(list, metric{figure: f})
 	}
 	return list
 }
+
+func (m metric) String() string {
+	if m.permille == 0 {
+		return m.name
+	}
+	return fmt.Sprintf("p%v %s", float64(m.permille)/10, m.name)
+}
+
+func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

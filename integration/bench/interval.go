@@ -2,38 +2,89 @@ package main
 
 import "math"
 
-// interval is the geometric mean of the ratios of some pairs, with its confidence interval of 99 %.
-//
-// The runner looks at it after each pair, and each look is a further chance to err. That is why it is not 95 %: over all looks, equal brokers
-// are called ahead in fewer than one row of 30.
+// interval is a ratio with its 99% confidence interval.
 type interval struct{ mean, low, high float64 }
 
-// leastPairs is the fewest pairs that give an interval.
-const leastPairs = 3
+// leastRounds is the fewest rounds that give an interval.
+const leastRounds = 3
 
-// intervalOf applies Student's t to the logarithms of the ratios. Unlike a median, it does not overlook a stall in one run.
-func intervalOf(ours, theirs []float64) (_ interval, ok bool) {
-	n := min(len(ours), len(theirs))
-	if n < leastPairs {
+// intervalOfRounds takes the ratios of the pairs of each round, and returns their geometric mean.
+//
+// Pairs of one round share their processes, so they are not independent. The unit of Student's t is therefore the
+// round: the mean of its pairs' logarithms. A few rounds can agree by chance, so their variance is never taken to be
+// less than what the differences within the rounds imply.
+func intervalOfRounds(rounds [][]float64) (_ interval, ok bool) {
+	if len(rounds) < leastRounds {
 		return interval{}, false
 	}
-	mean, squares := geometricMean(ours[:n])/geometricMean(theirs[:n]), 0.0
-	for i := range n {
-		deviation := math.Log(ours[i] / theirs[i] / mean)
-		squares += deviation * deviation
+	n := float64(len(rounds))
+	var means []float64
+	var implied float64
+	for _, ratios := range rounds {
+		var logs []float64
+		for _, ratio := range ratios {
+			logs = append(logs, math.Log(ratio))
+		}
+		mean, variance := meanAndVariance(logs)
+		means = append(means, mean)
+		implied += variance / float64(len(logs)) / n
 	}
-	factor := math.Exp(studentT(n-1) * math.Sqrt(squares/float64(n*(n-1))))
-	return interval{mean, mean / factor, mean * factor}, !math.IsNaN(factor)
+	mean, between := meanAndVariance(means)
+	margin := studentT(len(rounds)-1) * math.Sqrt(max(between, implied)/n)
+	return interval{math.Exp(mean), math.Exp(mean - margin), math.Exp(mean + margin)}, !math.IsNaN(margin)
 }
 
-func (i interval) excludesOne() bool { return i.low > 1 || i.high < 1 }
+// intervalOf treats each pair as a round of its own.
+func intervalOf(ours, theirs []float64) (_ interval, ok bool) {
+	var rounds [][]float64
+	for i := range min(len(ours), len(theirs)) {
+		rounds = append(rounds, []float64{ours[i] / theirs[i]})
+	}
+	return intervalOfRounds(rounds)
+}
 
-// studentT returns the quantile 0.995 for at least 2 degrees of freedom. The formula beyond the table is too large by at most 0.2 %.
+const (
+	ahead, behind, tie, inconclusive = "ahead", "behind", "tie", "inconclusive"
+
+	// tieFactor is the smallest difference that matters, in either direction.
+	tieFactor = 1.1
+)
+
+// verdict names a winner only if the whole interval lies beyond a tie.
+func (i interval) verdict(better direction) string {
+	above, below := ahead, behind
+	if better == lowerIsBetter {
+		above, below = behind, ahead
+	}
+	switch {
+	case i.low > tieFactor:
+		return above
+	case i.high < 1/tieFactor:
+		return below
+	case i.mean < tieFactor && i.mean > 1/tieFactor:
+		return tie
+	}
+	return inconclusive
+}
+
+// studentT returns the quantile 0.995 for at least 2 degrees of freedom. The formula beyond the table is too large by
+// at most 0.2%.
 func studentT(freedom int) float64 {
 	if table := []float64{2: 9.925, 5.841, 4.604, 4.032, 3.707, 3.499, 3.355, 3.250, 3.169}; freedom < len(table) {
 		return table[freedom]
 	}
 	return 2.576 + 5/(float64(freedom)-1.6)
+}
+
+// meanAndVariance returns the sample variance, or 0 for a single value.
+func meanAndVariance(values []float64) (mean, variance float64) {
+	for _, v := range values {
+		mean += v / float64(len(values))
+	}
+	for _, v := range values {
+		variance += (v - mean) * (v - mean) / float64(max(1, len(values)-1))
+	}
+	return mean, variance
 }
 
 // geometricMean returns NaN if there are no values.

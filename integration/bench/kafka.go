@@ -14,7 +14,7 @@ import (
 	"blumfeld/integration/process"
 )
 
-// newKafka prepares Apache Kafka. It formats the storage, so that the measured starts do not include this work.
+// newKafka prepares Apache Kafka. Its first start formats the storage.
 func newKafka(ctx context.Context, work, launcher string) (*broker, error) {
 	return newKafkaRelease(ctx, work, launcher, "")
 }
@@ -29,8 +29,7 @@ func newKafkaRelease(ctx context.Context, work, launcher, release string) (*brok
 	if _, err := n.command(ctx, "install"); err != nil {
 		return nil, err
 	}
-	b := n.broker()
-	return b, b.reset(ctx)
+	return n.broker(), nil
 }
 
 // kafkaNode is an Apache Kafka that the launcher (compat/kafka/kafka) starts.
@@ -79,8 +78,8 @@ func (n kafkaNode) broker() *broker {
 		b.pid, err = strconv.Atoi(pid)
 		return err
 	}
-	call := func(ctx context.Context, command string, properties ...string) error {
-		_, err := n.command(ctx, append([]string{command, n.at()}, properties...)...)
+	call := func(ctx context.Context, command string) error {
+		_, err := n.command(ctx, command, n.at())
 		return err
 	}
 	b.stop = func(ctx context.Context) error {
@@ -95,11 +94,5 @@ func (n kafkaNode) broker() *broker {
 		return call(ctx, "stop")
 	}
 	b.kill = func(ctx context.Context) error { return call(ctx, "kill") }
-	b.reset = func(ctx context.Context) error {
-		if err := call(ctx, "clean"); err != nil {
-			return err
-		}
-		return call(ctx, "format", n.properties...)
-	}
 	return b
 }

@@ -14,8 +14,9 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-func latencyRows() []row {
-	return []row{{name: "end-to-end latency, 1,000 records/s", run: endToEnd(1000, 2)}}
+func endToEndRow() row {
+	return row{name: "producer to consumer, 1,000 records/s", setup: onOneBroker, warmsUp: true,
+		pairs: 2, period: 2 * time.Second, overhead: 500 * time.Millisecond, metrics: []metric{p50, p99}, run: endToEnd}
 }
 
 // message is an encoded Produce request with one record. The record's value begins with the time when the message is
@@ -28,19 +29,12 @@ type message struct {
 	size         int // bytes of the batch
 }
 
-func newMessage(w *wire, topic string) (*message, error) {
-	value := binary.BigEndian.AppendUint64(nil, mark)
-	value = append(value, noise.values(1, 92)[0]...)
-	batch := encodeBatch([][]byte{value}, false)
-	req := produceRequest(topic, -1, batch, 0)
-	m := &message{wire: w, req: req, request: w.encode(req), size: len(batch)}
-	m.batch = bytes.Index(m.request, batch)
-	at, err := findMark(batch, 1)
-	if err != nil || m.batch < 0 {
-		return nil, errors.Join(err, errors.New("the batch is not in its request"))
-	}
-	m.value = at[0]
-	return m, nil
+func newMessage(w *wire, topic string) *message {
+	value := noise.values(1, 100)[0]
+	batch := encodeBatch([][]byte{value})
+	req := produceRequest(topic, batch, 1)
+	request := w.encode(req)
+	return &message{w, req, request, bytes.Index(request, batch), bytes.Index(batch, value), len(batch)}
 }
 
 // at writes a time into the message and returns the request.
@@ -60,50 +54,41 @@ func (m *message) send(due time.Duration) error {
 	return err
 }
 
-// endToEnd sends messages at a steady rate and reads them at the end of the topic.
-//
-// Several producers share the rate, each with its own connection. With several replicas, Apache Kafka needs more than a millisecond for a request.
-func endToEnd(rate, producers int) rowWork {
-	return func(ctx context.Context, _ load, b *broker) (list []measured, err error) {
-		topic, err := newTopic(ctx, b.addr, 1)
-		if err != nil {
-			return nil, err
-		}
-		defer func() { err = errors.Join(err, deleteTopic(ctx, b.addr, topic)) }()
-		leader, err := firstLeader(ctx, b.addr, topic)
-		if err != nil {
-			return nil, err
-		}
-		running, alive := errgroup.WithContext(ctx)
-		all, closeAll, err := dialMany(alive, leader, producers)
-		if err != nil {
-			return nil, err
-		}
-		defer closeAll()
-		messages := make([]*message, producers)
-		for i, w := range all {
-			if messages[i], err = newMessage(w, topic); err != nil {
-				return nil, err
-			}
-		}
-		// The first message only opens the logs and starts the followers' fetches.
-		s, began := schedule{rate, producers, 2 * latencyPeriod}, time.Now()
-		var took []time.Duration
-		running.Go(func() (err error) {
-			took, err = receive(alive, leader, topic, began, 1+s.requests())
-			return err
-		})
-		running.Go(func() (err error) {
-			if err = messages[0].send(0); err == nil {
-				_, err = s.run(alive, func(i int, due time.Time) error { return messages[i].send(due.Sub(began)) })
-			}
-			return err
-		})
-		if err := running.Wait(); err != nil {
-			return nil, err
-		}
-		return percentiles(took[1:], s.period, p50, p99), nil
+// endToEnd sends messages at a fixed rate on two connections, and reads them at the end of the topic.
+func endToEnd(ctx context.Context, l load, b *broker) (_ []measured, err error) {
+	s := schedule{rate: 1000, workers: 2, period: l.period}
+	defer func() { err = errors.Join(err, b.deleteKeptTopic(ctx)) }()
+	topic, err := topicShape{partitions: 1}.keep(ctx, b)
+	if err != nil {
+		return nil, err
 	}
+	running, alive := errgroup.WithContext(ctx)
+	messages := make([]*message, s.workers)
+	for i := range messages {
+		w, err := dial(alive, b.addr)
+		if err != nil {
+			return nil, err
+		}
+		defer w.Close()
+		messages[i] = newMessage(w, topic)
+	}
+	began := time.Now()
+	var took []time.Duration
+	running.Go(func() (err error) {
+		took, err = receive(alive, b.addr, topic, began, 1+s.requests())
+		return err
+	})
+	running.Go(func() error {
+		if err := messages[0].send(0); err != nil { // this message only opens the log
+			return err
+		}
+		_, err := s.run(alive, func(i int, due time.Time) error { return messages[i].send(due.Sub(began)) })
+		return err
+	})
+	if err := running.Wait(); err != nil {
+		return nil, err
+	}
+	return []measured{latency.of(took[1:])}, nil
 }
 
 // receive reads n messages and returns the latency of each.
@@ -113,10 +98,7 @@ func receive(ctx context.Context, addr, topic string, began time.Time, n int) (t
 		return nil, err
 	}
 	defer w.Close()
-	m, err := newMessage(w, topic)
-	if err != nil {
-		return nil, err
-	}
+	m := newMessage(w, topic)
 	req := fetchRequest(topic, 0, 1<<20, 1, 500*time.Millisecond)
 	resp := kmsg.NewPtrFetchResponse()
 	for len(took) < n {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -55,6 +56,17 @@ func cpuTimeOf(pid int) (time.Duration, error) {
 	var t unix.Timespec
 	err := unix.ClockGettime(int32(^pid<<3|scheduled), &t)
 	return time.Duration(t.Nano()), err
+}
+
+// diskReadsOf returns the bytes that a process has caused to be read from storage.
+func diskReadsOf(pid int) (bytes int64, err error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
+	if err != nil {
+		return 0, err
+	}
+	_, rest, _ := strings.Cut(string(text), "\nread_bytes:")
+	_, err = fmt.Sscan(rest, &bytes)
+	return bytes, err
 }
 
 // alarm lets one goroutine sleep. Go's timers wake an idle process up to 1 ms late, which is more than most latencies.

@@ -20,6 +20,9 @@ func makeRoom(int) error { return nil }
 // cpuTimeOf returns errors.ErrUnsupported: only Linux shows the resources of another process.
 func cpuTimeOf(int) (time.Duration, error) { return 0, errors.ErrUnsupported }
 
+// diskReadsOf returns errors.ErrUnsupported, like cpuTimeOf.
+func diskReadsOf(int) (int64, error) { return 0, errors.ErrUnsupported }
+
 // alarm lets one goroutine sleep.
 type alarm struct{}
 

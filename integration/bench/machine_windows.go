@@ -12,3 +12,5 @@ func mapFile(*os.File, int64) ([]byte, error) { return nil, errors.ErrUnsupporte
 func unmapFile([]byte) error { return errors.ErrUnsupported }
 
 func syncAll() {}
+
+func freeBytes(string) int64 { return 0 }

@@ -39,3 +39,11 @@ func readable(text string) string {
 	}
 	return text
 }
+
+// count formats a number with a noun: "1 group", "500 groups".
+func count(n int, what string) string {
+	if n != 1 {
+		what += "s"
+	}
+	return show(float64(n)) + " " + what
+}

@@ -10,6 +10,7 @@ import (
 )
 
 const (
+	jsonBytes = 300
 	// oldConsumerBatch records fill a batch of about 16 KiB, the Java producer's default.
 	oldConsumerBatch   = 50
 	oldConsumerRecords = 640 * oldConsumerBatch
@@ -36,7 +37,7 @@ func oldConsumerLoads() (list []oldConsumer) {
 		{"no compression", kgo.NoCompression(), 0, 8},
 		{"gzip", kgo.GzipCompression(), 1, 1},
 		{"snappy", kgo.SnappyCompression(), 2, 3},
-		{"lz4", kgo.Lz4Compression(), lz4Codec, 3},
+		{"lz4", kgo.Lz4Compression(), 3, 3},
 	} {
 		list = append(list, oldConsumer{1, 0, c}, oldConsumer{3, 1, c})
 	}
@@ -58,7 +59,7 @@ func (c oldConsumer) fill(ctx context.Context, addr string) (string, error) {
 		return "", err
 	}
 	defer cl.Close()
-	j := newKeyedJSON()
+	j := newKeyedJSON(jsonBytes)
 	for first := 0; first < oldConsumerRecords; first += oldConsumerBatch {
 		promise := kgo.AbortingFirstErrPromise(cl)
 		for i := range oldConsumerBatch {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 
 // oldConsumerPairs is fixed beforehand, so the interval has its nominal confidence.
 const oldConsumerPairs = 20
+
+const oldConsumerWarmUp = 4 * time.Minute
 
 // oldConsumerResult has one value for each pair, for Blumfeld and for Kafka.
 type oldConsumerResult struct {
@@ -51,13 +54,13 @@ func compareOldConsumers(ctx context.Context, o options) error {
 	fmt.Print(head.String())
 	var faults []error
 	for _, c := range oldConsumerLoads() {
-		result, err := c.measure(ctx, brokers, o.warmUp)
+		result, err := c.measure(ctx, brokers, cmp.Or(o.warmUp, oldConsumerWarmUp))
 		if err != nil {
 			return fmt.Errorf("%s: %w", c, err)
 		}
-		ratio, _ := intervalOf(result.cpu[0], result.cpu[1]) // there are more than leastPairs
+		ratio, _ := intervalOf(result.cpu[0], result.cpu[1]) // there are more than leastRounds
 		fmt.Print(result.line(c, ratio))
-		if ratio.low > 1 {
+		if ratio.verdict(lowerIsBetter) == behind {
 			faults = append(faults, fmt.Errorf("behind: %s", c))
 		}
 	}
@@ -101,21 +104,24 @@ func (c oldConsumer) measure(ctx context.Context, brokers [2]*broker, warmUpLimi
 
 // warmUpJVM repeats `work` until the broker's JIT compilers are idle, and reports whether that happened within the limit.
 func warmUpJVM(b *broker, limit time.Duration, work func() error) (bool, error) {
-	began := time.Now()
-	seen := []compiled{{0, compileTime(b)}}
-	for !warm(seen) && time.Since(began) < limit {
-		if err := work(); err != nil {
-			return false, err
+	for end := time.Now().Add(limit); time.Now().Before(end); {
+		began, before := time.Now(), compileTime(b)
+		for time.Since(began) < warmUpPeriod {
+			if err := work(); err != nil {
+				return false, err
+			}
 		}
-		seen = append(seen, compiled{time.Since(began), compileTime(b)})
+		if float64(compileTime(b)-before) <= warmShare*float64(time.Since(began)) {
+			return true, nil
+		}
 	}
-	return warm(seen), nil
+	return false, nil
 }
 
 func (r oldConsumerResult) line(c oldConsumer, ratio interval) string {
 	name := c.String()
 	if !r.warm {
-		name += " (" + notWarm.name + ")"
+		name += " (" + notWarm + ")"
 	}
 	var b strings.Builder
 	writeRow(&b, []string{

@@ -3,14 +3,10 @@ package main
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 )
-
-// latencyPeriod is the length of a run at a fixed rate.
-const latencyPeriod = time.Second
 
 // schedule is a load that does not depend on the broker: requests are due at a fixed rate, and go to the workers in turn.
 type schedule struct {
@@ -59,35 +55,4 @@ func (s schedule) run(ctx context.Context, do func(worker int, due time.Time) er
 	})
 	err = running.Wait()
 	return slices.Concat(took...), err
-}
-
-// measure returns percentiles of a run.
-func (s schedule) measure(ctx context.Context, do func(worker int, due time.Time) error, which ...figure) ([]measured, error) {
-	took, err := s.run(ctx, do)
-	if err != nil {
-		return nil, err
-	}
-	return percentiles(took, s.period, which...), nil
-}
-
-// topSpeedPeriod is the length of a run in which each worker sends its next request as soon as it has a response.
-const topSpeedPeriod = time.Second
-
-// atTopSpeed returns how often `do` succeeds per second, for all workers together.
-func atTopSpeed(workers int, period time.Duration, do func(worker int) error) (float64, error) {
-	var running errgroup.Group
-	var done atomic.Int64
-	began := time.Now()
-	for i := range workers {
-		running.Go(func() error {
-			for ; time.Since(began) < period; done.Add(1) {
-				if err := do(i); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-	}
-	err := running.Wait()
-	return float64(done.Load()) / time.Since(began).Seconds(), err
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,52 +20,54 @@ import (
 // profilePeriod is the duration of a profile.
 const profilePeriod = 8 * time.Second
 
-// profile runs each row on Blumfeld only, and writes a CPU profile of Blumfeld into dir. In a cluster it profiles the
-// first node. `go tool pprof dir/ROW.pprof` shows where the CPU time goes.
-func profile(ctx context.Context, chosen []row, binary, work string, l load, dir string) error {
-	port, err := process.FreePort()
-	if err != nil {
-		return err
-	}
-	address := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+// profile runs each row on Blumfeld only, and writes a CPU profile of Blumfeld into o.profiles. In a cluster it
+// profiles the first node. `go tool pprof DIR/ROW.pprof` shows where the CPU time goes.
+func profile(ctx context.Context, chosen []row, o options, work string) error {
+	if err := os.MkdirAll(o.profiles, 0o755); err != nil {
 		return err
 	}
 	for _, s := range setups() {
-		list := s.rows(chosen)
-		if len(list) == 0 || s.kind == onProgram || s.kind == onSpring {
-			continue
-		}
-		b, err := s.ours(binary, work, "--debug-address", address)
-		if err != nil {
-			return err
-		}
-		stop, err := startBrokers(ctx, []*broker{b})
-		if err != nil {
-			return err
-		}
-		for _, r := range list {
-			fmt.Fprintln(os.Stderr, r.name)
-			if err = profileRow(ctx, r, l, b, address, filepath.Join(dir, fileName(r.name)+".pprof")); err == nil {
-				err = b.deleteKeptTopic(ctx)
+		for _, x := range chosen {
+			underLoad := s.kind == onOneBroker || s.kind == onCluster
+			if x.setup != s.kind || x.kills || !underLoad {
+				continue
 			}
-			if err != nil {
-				break
+			fmt.Fprintln(os.Stderr, x.name)
+			if err := profileOnNewBroker(ctx, s, x, o, work); err != nil {
+				return fmt.Errorf("%s: %w", x.name, err)
 			}
-		}
-		stop()
-		if err != nil {
-			return err
 		}
 	}
 	return nil
 }
 
-// profileRow runs a row again and again until the profile is complete.
-func profileRow(ctx context.Context, r row, l load, b *broker, address, file string) error {
-	if _, err := r.run(ctx, l, b); err != nil {
+func profileOnNewBroker(ctx context.Context, s setup, x row, o options, work string) error {
+	port, err := process.FreePort()
+	if err != nil {
 		return err
 	}
+	dir, err := os.MkdirTemp(work, "")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	address := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
+	b, err := s.ours(o.binary, dir, "--debug-address", address)
+	if err != nil {
+		return err
+	}
+	defer discard(b)
+	if err := b.start(ctx); err != nil {
+		return err
+	}
+	const defaultMaximum = 200 // MB/s
+	l := o.loadOf(x)
+	l.period, l.maximum = profilePeriod, cmp.Or(o.maximum, defaultMaximum)
+	return profileRow(ctx, x, l, b, address, filepath.Join(o.profiles, fileName(x.name)+".pprof"))
+}
+
+// profileRow runs a row again and again until the profile is complete.
+func profileRow(ctx context.Context, r row, l load, b *broker, address, file string) error {
 	taken := make(chan error, 1)
 	go func() { taken <- takeProfile(ctx, address, file) }()
 	for {

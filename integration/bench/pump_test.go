@@ -35,41 +35,30 @@ func TestScheduleCountsFromTheDueTime(t *testing.T) {
 
 func TestEncodeBatch(t *testing.T) {
 	values := noise.values(3, 50)
-	for _, compress := range []bool{false, true} {
-		b := encodeBatch(values, compress)
-		var batch kmsg.RecordBatch
-		if err := batch.ReadFrom(b); err != nil {
-			t.Fatal(err)
-		}
-		if got := crc32.Checksum(b[21:], crc32.MakeTable(crc32.Castagnoli)); int32(got) != batch.CRC {
-			t.Errorf("the batch has the checksum %x, want %x", batch.CRC, got)
-		}
-		if batch.NumRecords != 3 || batch.LastOffsetDelta != 2 || int(batch.Length) != len(b)-12 || batch.Magic != 2 {
-			t.Errorf("wrong fields in the batch's header: %+v", batch)
-		}
-		if n, records := wholeBatches(append(b, b[:80]...)); n != len(b) || records != 3 {
-			t.Errorf("wholeBatches found %d records in %d bytes, want 3 records in %d bytes", records, n, len(b))
-		}
-		if compress {
-			continue
-		}
-		var r kmsg.Record
-		if err := r.ReadFrom(batch.Records); err != nil || !bytes.Equal(r.Value, values[0]) {
-			t.Errorf("the first value is %x, want %x; error: %v", r.Value, values[0], err)
-		}
+	b := encodeBatch(values)
+	var batch kmsg.RecordBatch
+	if err := batch.ReadFrom(b); err != nil {
+		t.Fatal(err)
 	}
-	if plain, packed := len(encodeBatch(prose.values(100, 1000), false)), len(encodeBatch(prose.values(100, 1000), true)); packed > plain/2 {
-		t.Errorf("a batch of %d bytes of prose compresses to %d bytes, want at most half", plain, packed)
+	if got := crc32.Checksum(b[21:], crc32.MakeTable(crc32.Castagnoli)); int32(got) != batch.CRC {
+		t.Errorf("the batch has the checksum %x, want %x", batch.CRC, got)
+	}
+	if batch.NumRecords != 3 || batch.LastOffsetDelta != 2 || int(batch.Length) != len(b)-12 || batch.Magic != 2 {
+		t.Errorf("wrong fields in the batch's header: %+v", batch)
+	}
+	if n, records := wholeBatches(append(b, b[:80]...)); n != len(b) || records != 3 {
+		t.Errorf("wholeBatches found %d records in %d bytes, want 3 records in %d bytes", records, n, len(b))
+	}
+	var r kmsg.Record
+	if err := r.ReadFrom(batch.Records); err != nil || !bytes.Equal(r.Value, values[0]) {
+		t.Errorf("the first value is %x, want %x; error: %v", r.Value, values[0], err)
 	}
 }
 
 // The consumer finds the time of a message at the expected position, and the batch has a correct checksum.
 func TestMessageCarriesItsTime(t *testing.T) {
 	w := &wire{formatter: kmsg.NewRequestFormatter()}
-	m, err := newMessage(w, "topic")
-	if err != nil {
-		t.Fatal(err)
-	}
+	m := newMessage(w, "topic")
 	b := m.at(42)[m.batch : m.batch+m.size]
 	if got := binary.BigEndian.Uint64(b[m.value:]); got != 42 {
 		t.Errorf("the message has the time %d, want 42", got)

@@ -7,6 +7,20 @@ import (
 	"strings"
 )
 
+// queueSamples holds the results of each trial, in the order of the runs.
+type queueSamples map[string][]measured
+
+func (s queueSamples) add(trial string, list ...measured) { s[trial] = append(s[trial], list...) }
+
+func (s queueSamples) values(f figure, trial string) (list []float64) {
+	for _, m := range s[trial] {
+		if m.figure == f {
+			list = append(list, m.value)
+		}
+	}
+	return list
+}
+
 // queueLine is a figure of a trial, optionally relative to another trial.
 type queueLine struct {
 	trial  string
@@ -39,13 +53,12 @@ func queueLines(window int) []queueLine {
 		{orderedLongTrial, queueMemory, orderedTrial, sameMemory},
 		{stuckLongTrial, queueMemory, stuckTrial, sameMemory},
 		{filling, queueMemory, stuckTrial, 0},
-		{blockedTrial, queueCPU, emptyTrial, 0},
+		{blockedTrial, idleCPU, emptyTrial, 0},
 	}
 }
 
-// queueTable returns the Markdown table, and an error that names the missed targets. The trial of each sample is in its
-// `broker` field.
-func queueTable(samples outcome, lines []queueLine) (table string, missed error) {
+// queueTable returns the Markdown table, and an error that names the missed targets.
+func queueTable(samples queueSamples, lines []queueLine) (table string, missed error) {
 	var b strings.Builder
 	writeHead(&b, []string{"Workload", "Metric", "Blumfeld", "Runs", "Relative to", "Ratio (interval)", "Target"})
 	for _, l := range lines {
@@ -60,7 +73,7 @@ func queueTable(samples outcome, lines []queueLine) (table string, missed error)
 	return b.String(), missed
 }
 
-func (l queueLine) compare(samples outcome) (ratioText, verdict string, met bool) {
+func (l queueLine) compare(samples queueSamples) (ratioText, verdict string, met bool) {
 	if l.base == "" {
 		return "", "", true
 	}
@@ -70,7 +83,7 @@ func (l queueLine) compare(samples outcome) (ratioText, verdict string, met bool
 	}
 	ours, theirs := samples.values(l.figure, l.trial), samples.values(baseFigure, l.base)
 	ratio, paired := intervalOf(ours, theirs)
-	ratioText = fmt.Sprintf("%s (%s–%s)", show(ratio.mean), show(ratio.low), show(ratio.high))
+	ratioText = ratio.String()
 	if !paired {
 		mean := geometricMean(ours) / geometricMean(theirs)
 		ratio, ratioText = interval{mean, mean, mean}, show(mean)

@@ -8,12 +8,14 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -131,7 +133,7 @@ func (p *workerPool) connect(ctx context.Context, addr, topic string) error {
 	if p.sequential {
 		return p.addClients(1, options)
 	}
-	group := groupName(0)
+	group := uniqueName(0)
 	if err := configureShareGroup(ctx, addr, group, p.settings()...); err != nil {
 		return err
 	}
@@ -246,4 +248,23 @@ func (p *workerPool) reach(ctx context.Context, counts ...int) (reached []progre
 		}
 	}
 	return reached, nil
+}
+
+// configureShareGroup applies settings, each key=value, to a new share group, and makes it start at the earliest offset.
+func configureShareGroup(ctx context.Context, addr, group string, settings ...string) error {
+	r := kmsg.NewIncrementalAlterConfigsRequestResource()
+	r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
+	for _, setting := range append(settings, "share.auto.offset.reset=earliest") {
+		name, value, _ := strings.Cut(setting, "=")
+		r.Configs = append(r.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
+	}
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.Resources = append(req.Resources, r)
+	return request(ctx, addr, func(ctx context.Context, cl *kgo.Client) (int16, error) {
+		resp, err := req.RequestWith(ctx, cl)
+		if err != nil {
+			return 0, err
+		}
+		return resp.Resources[0].ErrorCode, nil
+	})
 }

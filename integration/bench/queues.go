@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,14 +15,11 @@ const (
 	// lastStretch is the number of cycles, and so of window slots, that count as the last before workers starve.
 	lastStretch = 30
 
+	queueRounds = 6
+
 	smallBacklog, largeBacklog = 100_000, 1_000_000
 	blockedPeriod              = 5 * time.Second // one heartbeat of each member
 )
-
-type queueOptions struct {
-	rounds int // fixed beforehand, so the intervals have their nominal confidence
-	window int
-}
 
 // queueTrial is a workload that runs on a new broker.
 type queueTrial struct {
@@ -34,7 +32,6 @@ type queueTrial struct {
 var (
 	queueSpeed  = speed("records/s")
 	queueMemory = figure{"memory", "MiB", lowerIsBetter}
-	queueCPU    = figure{cpuName, "ms/s", lowerIsBetter}
 
 	untilStarving  = figure{"throughput until 64 slots are free", "records/s", higherIsBetter}
 	beforeStarving = figure{"throughput from 94 to 64 free slots", "records/s", higherIsBetter}
@@ -69,6 +66,11 @@ func queueRound() []queueTrial {
 	}
 }
 
+func queueMemoryOf(b *broker) (measured, error) {
+	u, err := b.usage()
+	return queueMemory.is(float64(u.RSSAnon) / megabyte), err
+}
+
 // steadyWork measures the throughput for some records after a warm-up, and then the broker's memory.
 func steadyWork(warmUp, records int) observer {
 	return func(ctx context.Context, b *broker, p *workerPool) ([]measured, error) {
@@ -76,8 +78,8 @@ func steadyWork(warmUp, records int) observer {
 		if err != nil {
 			return nil, err
 		}
-		memory, err := memoryOf(b)
-		return []measured{{queueSpeed, reached[1].rateSince(reached[0])}, {queueMemory, memory.value}}, err
+		memory, err := queueMemoryOf(b)
+		return []measured{queueSpeed.is(reached[1].rateSince(reached[0])), memory}, err
 	}
 }
 
@@ -97,7 +99,7 @@ func idleAfter(records int) observer {
 		if extra := p.handled.Load() - int64(records); extra > 0 {
 			return nil, fmt.Errorf("%d records were delivered while all keys were blocked", extra)
 		}
-		return []measured{{queueCPU, 1000 * c.perSecond(c.cpu)}}, nil
+		return []measured{idleCPU.is(1000 * c.perSecond(c.cpu))}, nil
 	}
 }
 
@@ -111,10 +113,10 @@ func fillingTrial(window int) queueTrial {
 			return nil, err
 		}
 		start, stretch, starving, full := reached[0], reached[1], reached[2], reached[3]
-		memory, err := memoryOf(b)
+		memory, err := queueMemoryOf(b)
 		return []measured{
-			{untilStarving, starving.rateSince(start)}, {beforeStarving, starving.rateSince(stretch)},
-			{untilFull, full.rateSince(start)}, {queueMemory, memory.value},
+			untilStarving.is(starving.rateSince(start)), beforeStarving.is(starving.rateSince(stretch)),
+			untilFull.is(full.rateSince(start)), memory,
 		}, err
 	}
 	name := fmt.Sprintf("one key stuck, filling a window of %s", show(float64(window)))
@@ -123,7 +125,7 @@ func fillingTrial(window int) queueTrial {
 
 // queueSchedule reverses every other round, so that a drift in the host's speed affects all trials alike. The long
 // trial runs once, in the middle.
-func queueSchedule(o queueOptions) (trials []queueTrial) {
+func queueSchedule(o options) (trials []queueTrial) {
 	for i := range o.rounds {
 		if i == o.rounds/2 {
 			trials = append(trials, fillingTrial(o.window))
@@ -139,18 +141,19 @@ func queueSchedule(o queueOptions) (trials []queueTrial) {
 
 // measureQueues compares key order with other ways to consume a partition. Apache Kafka has no such setting.
 func measureQueues(ctx context.Context, o options) error {
-	if o.rounds < 1 || o.window < minWindow {
-		return fmt.Errorf("-rounds must be at least 1, and -window at least %d", minWindow)
+	o.rounds = cmp.Or(o.rounds, queueRounds)
+	if o.window < minWindow {
+		return fmt.Errorf("-window must be at least %d", minWindow)
 	}
 	if o.report != "" {
-		if o.binary != "" || o.rounds < leastPairs {
-			return fmt.Errorf("the page needs a build of this tree, and at least %d rounds", leastPairs)
+		if o.binary != "" || o.rounds < leastRounds {
+			return fmt.Errorf("the page needs a build of this tree, and at least %d rounds", leastRounds)
 		}
 		if _, err := queueSection.read(o.report); err != nil {
 			return err
 		}
 	}
-	origin := results{origin: origin{machine: machine(), commit: productCommit(ctx)}}
+	origin := origin{machine: machine(), commit: productCommit(ctx)}
 	work, err := os.MkdirTemp("", "blumfeld-bench-")
 	if err != nil {
 		return err
@@ -163,9 +166,9 @@ func measureQueues(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
-	var samples outcome
-	for _, t := range queueSchedule(o.queueOptions) {
-		list, err := onNewBroker(t.run)(ctx, o.load, program)
+	samples := make(queueSamples)
+	for _, t := range queueSchedule(o) {
+		list, err := onNewBroker(t.run)(ctx, load{}, program)
 		if err != nil {
 			return fmt.Errorf("%s: %w", t.name, err)
 		}
@@ -184,8 +187,11 @@ func measureQueues(ctx context.Context, o options) error {
 }
 
 func (t queueTrial) run(ctx context.Context, _ load, b *broker) ([]measured, error) {
-	topic, err := b.keep(ctx, 1, func(topic string) error { return fillQueue(ctx, b.addr, topic, t.backlog) })
+	topic, err := newTopic(ctx, b.addr, 1)
 	if err != nil {
+		return nil, err
+	}
+	if err := fillQueue(ctx, b.addr, topic, t.backlog); err != nil {
 		return nil, err
 	}
 	if err := b.restart(ctx); err != nil { // the memory that the producer caused must not count

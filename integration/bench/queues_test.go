@@ -20,13 +20,13 @@ func TestKeyOrder(t *testing.T) {
 }
 
 func TestQueueTable(t *testing.T) {
-	var samples outcome
+	samples := make(queueSamples)
 	for _, memory := range []float64{19, 21, 22} {
-		samples.add("a", measured{queueSpeed, 100}, measured{queueMemory, 20})
-		samples.add("b", measured{queueSpeed, 80}, measured{queueMemory, memory})
-		samples.add("c", measured{queueMemory, 30})
+		samples.add("a", queueSpeed.is(100), queueMemory.is(20))
+		samples.add("b", queueSpeed.is(80), queueMemory.is(memory))
+		samples.add("c", queueMemory.is(30))
 	}
-	samples.add("once", measured{untilFull, 89})
+	samples.add("once", untilFull.is(89))
 	got, missed := queueTable(samples, []queueLine{
 		{"a", queueSpeed, "", 0}, {"b", queueSpeed, "a", 0.75}, {"once", untilFull, "a", 0.9},
 		{"b", queueMemory, "a", 1.55}, {"c", queueMemory, "a", 1.55},

@@ -1,146 +1,136 @@
 package main
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
-	"os"
-	"path/filepath"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 )
 
-// beside returns the name of the report with another extension.
-func (o options) beside(extension string) string {
-	return strings.TrimSuffix(o.report, filepath.Ext(o.report)) + extension
-}
-
-// read returns the results of earlier runs, and checks that the pages have their markers.
-func (o options) read() (results, error) {
-	if o.readme != "" {
-		if _, err := mainSection.read(o.readme); err != nil {
-			return results{}, err
-		}
-	}
-	if o.report == "" {
-		return results{}, nil
-	}
-	if _, err := mainSection.read(o.report); err != nil {
-		return results{}, err
-	}
-	return readResults(o.beside(".csv"))
-}
-
-// write writes the results into the files that the command line names.
-func (o options) write(r results) (err error) {
-	if o.report != "" {
-		err = errors.Join(
-			os.WriteFile(o.beside(".csv"), []byte(r.csv()), 0o644),
-			os.WriteFile(o.beside(".svg"), []byte(r.chart(chapters())), 0o644),
-			mainSection.write(o.report, r.page(chapters(), filepath.Base(o.beside(".svg")))))
-	}
-	if o.readme != "" {
-		err = errors.Join(err, mainSection.write(o.readme, r.readme(rows())))
-	}
-	return err
-}
-
 // page returns the section of docs/reference/performance.md.
-func (r results) page(list []chapter, chart string) string {
-	return fmt.Sprintf("%s\n%s\n\n![Blumfeld's performance relative to Kafka in each comparison](%s)\n%s", r.tally(), r.where(), chart, r.tables(list))
-}
-
-// readme returns the section of README.
-func (r results) readme(all []row) string {
+func (r results) page(chartFile string) string {
 	var b strings.Builder
-	writeHead(&b, []string{"Workload", blumfeld, r.kafka, "Result"})
-	for _, x := range all {
-		if mine := r.of(x); x.headline && len(mine) > 0 {
-			e := mine[0]
-			writeRow(&b, []string{e.label(), e.withUnit(e.ours), e.withUnit(e.theirs), e.remark()})
-		}
-	}
-	return b.String() + "\n" + r.tally() + "\n" + r.where() + "\n"
-}
-
-func (r results) tally() string {
-	n := make(map[string]int)
-	for _, e := range r.entries {
-		n[e.verdict]++
-	}
-	return fmt.Sprintf("Of %d comparisons with %s, Blumfeld is ahead in %d and behind in %d, with %d inconclusive.",
-		n[ahead]+n[behind]+n[inconclusive], r.kafka, n[ahead], n[behind], n[inconclusive])
-}
-
-func (r results) where() string {
-	return fmt.Sprintf("Measured at commit `%s` on %s.", r.commit, r.machine)
-}
-
-func (r results) in(c chapter) (list []entry) {
-	for _, x := range c.rows {
-		list = append(list, r.of(x)...)
-	}
-	return list
-}
-
-// tables returns a table for each chapter that has figures. It leaves out the columns that are empty.
-func (r results) tables(list []chapter) string {
-	var b strings.Builder
-	for _, c := range list {
-		lines := [][]string{{"Workload", "Metric", blumfeld, r.kafka, "Baseline", "Ratio (interval)", "Runs", "Result"}}
-		last := ""
-		for _, e := range r.in(c) {
-			line := []string{e.row, e.name, e.withUnit(e.ours), e.withUnit(e.theirs), e.withUnit(e.baseline), e.interval(), e.pairs, e.remark()}
-			if e.row == last {
-				line[0] = ""
-			}
-			lines, last = append(lines, line), e.row
-		}
-		if len(lines) == 1 {
-			continue
-		}
-		for column := len(lines[0]) - 1; column >= 0; column-- {
-			if !slices.ContainsFunc(lines[1:], func(line []string) bool { return line[column] != "" }) {
-				for i := range lines {
-					lines[i] = slices.Delete(lines[i], column, column+1)
-				}
-			}
-		}
+	b.WriteString(r.where() + "\n")
+	for _, c := range chapters() {
 		b.WriteString("\n## " + c.title + "\n\n")
-		writeHead(&b, lines[0])
-		for _, line := range lines[1:] {
-			writeRow(&b, line)
+		if c.set == chartSet {
+			fmt.Fprintf(&b, "![%s](%s)\n", chartTitle, chartFile)
 		}
+		b.WriteString(r.table(c.rows))
+	}
+	if costs := r.syncCostTable(); costs != "" {
+		b.WriteString("\n## Cost of syncing\n\n" + costs)
 	}
 	return b.String()
 }
 
-// label names a figure where it has no column of its own.
-func (e entry) label() string {
-	if e.figure == duration || e.figure == speed(e.unit) || e.name == "" {
-		return e.row
+// readme returns the section of README.
+func (r results) readme() string {
+	lines := [][]string{{"Workload", "Metric", blumfeld, r.other, "Result"}}
+	for _, x := range rows() {
+		name := x.name
+		for _, m := range x.headlines {
+			l := r.line(x, m)
+			lines = append(lines, []string{name, m.String(), l.ours.String(), l.theirs.String(), l.result()})
+			name = ""
+		}
 	}
-	return e.row + ": " + e.name
+	return table(lines) + "\n" + r.where() + "\n"
 }
 
-func (e entry) withUnit(number string) string {
-	if number == "" {
+func (o origin) where() string {
+	if o.commit == "" {
+		return "Run `make bench` to measure these workloads."
+	}
+	text := fmt.Sprintf("Measured at commit `%s` on %s.", o.commit, o.machine)
+	if o.deviation != "" {
+		text += " **Not for publication: measured with " + o.deviation + ".**"
+	}
+	return text
+}
+
+func (r results) table(list []row) string {
+	lines := [][]string{
+		{"Workload", "Metric", blumfeld, r.other, "Baseline", "Ratio (interval)", "Runs", "Samples", "Result"},
+	}
+	for _, x := range list {
+		name := x.name
+		for _, m := range x.tabled() {
+			l := r.line(x, m)
+			lines = append(lines, []string{
+				name, m.String(), l.ours.String(), l.theirs.String(), l.baseline.String(), l.ratio.String(),
+				positive(len(l.ours.runs())), positive(l.samples()), l.result(),
+			})
+			name = ""
+		}
+	}
+	return table(lines)
+}
+
+// samples returns the size of the smaller pooled histogram.
+func (l line) samples() int {
+	ours, theirs := l.ours.pooled().count(), l.theirs.pooled().count()
+	return int(min(ours, cmp.Or(theirs, ours)))
+}
+
+func (l line) result() string { return joinNotes(append([]string{l.verdict}, l.notes...)) }
+
+func positive(n int) string {
+	if n == 0 {
 		return ""
 	}
-	return strings.TrimSpace(readable(number) + " " + e.unit)
+	return readable(strconv.Itoa(n))
 }
 
-func (e entry) interval() string {
-	if e.ratio == "" {
+func (s series) String() string {
+	value := s.value()
+	if math.IsNaN(value) {
 		return ""
 	}
-	return fmt.Sprintf("%s (%s–%s)", readable(e.ratio), readable(e.low), readable(e.high))
+	return show(value) + " " + s.unit
 }
 
-func (e entry) remark() string {
-	if e.verdict != "" && e.note != "" {
-		return e.verdict + " (" + e.note + ")"
+func (i interval) String() string {
+	switch {
+	case math.IsNaN(i.mean):
+		return ""
+	case math.IsNaN(i.low):
+		return show(i.mean)
 	}
-	return e.verdict + e.note
+	return fmt.Sprintf("%s (%s–%s)", show(i.mean), show(i.low), show(i.high))
+}
+
+// table formats a head and its lines as Markdown, without the empty columns. It returns "" if there is only the head.
+func table(lines [][]string) string {
+	if len(lines) == 1 {
+		return ""
+	}
+	for column := len(lines[0]) - 1; column >= 0; column-- {
+		if slices.ContainsFunc(lines[1:], func(line []string) bool { return line[column] != "" }) {
+			continue
+		}
+		for i := range lines {
+			lines[i] = slices.Delete(lines[i], column, column+1)
+		}
+	}
+	var b strings.Builder
+	writeHead(&b, lines[0])
+	for _, line := range lines[1:] {
+		writeRow(&b, line)
+	}
+	return b.String()
+}
+
+// tableCell shortens a text, and removes what would break a table.
+func tableCell(text string) string {
+	const mostRunes = 200
+	text = strings.Join(strings.Fields(strings.ReplaceAll(text, "|", "/")), " ")
+	if runes := []rune(text); len(runes) > mostRunes {
+		return string(runes[:mostRunes]) + "…"
+	}
+	return text
 }
 
 func writeRow(b *strings.Builder, cells []string) {

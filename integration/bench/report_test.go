@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/xml"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,61 +11,106 @@ import (
 	"testing"
 )
 
-func TestTables(t *testing.T) {
-	r := testResults()
-	const tally = "Of 2 comparisons with Kafka 4, Blumfeld is ahead in 1 and behind in 0, with 1 inconclusive.\nMeasured at commit `abc` on a machine."
-	for _, c := range []struct{ got, want string }{
-		{r.tables([]chapter{{"first", "Both", testRows[:2]}, {"second", "Alone", testRows[2:3]}, {"third", "Empty", testRows[3:]}}), `
-## Both
+func TestTable(t *testing.T) {
+	x := row{name: "produce", metrics: []metric{{figure: cpuPerGiB}, p99}}
+	r := results{origin: origin{other: "Kafka 4"}}.
+		withRounds(x, blumfeld, cpuPerGiB.is(2), latencies(3000, 1)).
+		withRounds(x, apacheKafka, cpuPerGiB.is(8), latencies(2500, 1)).
+		withRounds(x, baseline, cpuPerGiB.is(1))
+	const want = `| Workload | Metric | Blumfeld | Kafka 4 | Baseline | Ratio (interval) | Runs | Samples | Result |
+|---|---|---|---|---|---|---|---|---|
+| produce | CPU | 2 s/GiB | 8 s/GiB | 1 s/GiB | 0.250 (0.250–0.250) | 4 |  | ahead |
+|  | p99 latency | 0.993 ms | 0.993 ms |  | 1 (1–1) | 4 | 10,000 | tie |
+`
+	if got := r.table([]row{x}); got != want {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+}
 
-| Workload | Metric | Blumfeld | Kafka 4 | Baseline | Ratio (interval) | Runs | Result |
-|---|---|---|---|---|---|---|---|
-| produce | throughput | 2,000 MB/s | 2,000 MB/s |  | 1 (0.019–53.1) | 3 | inconclusive |
-|  | CPU | 2 s/GiB | 8 s/GiB | 1 s/GiB | 0.250 (0.250–0.250) | 3 | ahead |
-| consume |  |  |  |  |  |  | failed: it / broke here |
+// syncedResults has p99 latencies of about 10 ms unsynced and 30 ms synced, and 100 ms for an overloaded Kafka.
+func syncedResults() results {
+	unsynced := replicatedLatencyRow(lightLoad, topicShape{fewPartitions, false})
+	synced := replicatedLatencyRow(lightLoad, topicShape{fewPartitions, true})
+	return results{}.
+		withRounds(unsynced, blumfeld, latencies(2500, 10)).
+		withRounds(synced, blumfeld, latencies(2500, 30)).
+		withRounds(unsynced, apacheKafka, latencies(2500, 100), overloaded.is(0))
+}
 
-## Alone
-
-| Workload | Metric | Blumfeld | Runs |
-|---|---|---|---|
-| join | time | 1 ms | 1 |
-`},
-		{r.readme(testRows), `| Workload | Blumfeld | Kafka 4 | Result |
-|---|---|---|---|
-| produce | 2,000 MB/s | 2,000 MB/s | inconclusive |
-
-` + tally + "\n"},
+func TestSyncCost(t *testing.T) {
+	got := syncedResults().syncCostTable()
+	for _, want := range []string{
+		`Blumfeld, unsynced \| 10\S* ms \| [23]\.\d+ \(\S+\) \| at most 2: missed \|`,
+		`Kafka, unsynced \| 100 ms \| 0\.\d+ \(\S+\) \| at most 1: met; Kafka overloaded`,
 	} {
-		if c.got != c.want {
-			t.Errorf("got:\n%s\nwant:\n%s", c.got, c.want)
+		if !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("the table does not match %s:\n%s", want, got)
 		}
 	}
 }
 
-// The class of a bar is the verdict.
 func TestChart(t *testing.T) {
-	type bar struct {
-		Class string `xml:"class,attr"`
-		X     int    `xml:"x,attr"`
-		Width int    `xml:"width,attr"`
+	var svg struct {
+		Curves []struct {
+			Class  string `xml:"class,attr"`
+			Points []struct {
+				Class string  `xml:"class,attr"`
+				Y     float64 `xml:"cy,attr"`
+			} `xml:"circle"`
+		} `xml:"g"`
 	}
-	for name, c := range map[string]struct {
-		entry
-		want []bar
-	}{
-		"more speed":    {entry{figure: throughput, ratio: "10", verdict: ahead}, []bar{{ahead, chartLevel, chartDecade}}},
-		"less time":     {entry{figure: duration, ratio: "0.1", verdict: ahead}, []bar{{ahead, chartLevel, chartDecade}}},
-		"more time":     {entry{figure: duration, ratio: "2", verdict: behind}, []bar{{behind, chartLevel - 48, 48}}},
-		"rounded to 0":  {entry{figure: duration, ratio: "0.000", verdict: ahead}, []bar{{ahead, chartLevel, 368}}},
-		"only Blumfeld": {entry{figure: throughput, ours: "1"}, nil},
-	} {
-		bars, _ := results{entries: []entry{c.entry}}.bars([]chapter{{"all", "All", []row{{}}}})
-		var got struct {
-			Bars []bar `xml:"rect"`
+	if err := xml.Unmarshal([]byte(syncedResults().chart()), &svg); err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, c := range svg.Curves {
+		for _, p := range c.Points {
+			decades := chartDecades * (plotBottom - p.Y) / (plotBottom - plotTop)
+			got = append(got, fmt.Sprintf("%s: %s at 10^%.1f ms", c.Class, p.Class, decades))
 		}
-		if err := xml.Unmarshal([]byte("<g>"+bars+"</g>"), &got); err != nil || !slices.Equal(got.Bars, c.want) {
-			t.Errorf("%s: the bars are %v, want %v; error: %v", name, got.Bars, c.want, err)
-		}
+	}
+	want := []string{"ours: solid at 10^1.0 ms", "ours synced: solid at 10^1.5 ms", "theirs: paper at 10^2.0 ms"}
+	if !slices.Equal(got, want) {
+		t.Errorf("the points are %q, want %q", got, want)
+	}
+}
+
+func TestOnlyTheStandardMethodIsPublished(t *testing.T) {
+	f, err := scratchFiles(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := options{files: f, effort: effort{smoke: true}}
+	smoke := origin{other: apacheKafka, deviation: o.deviation()}
+	if _, err := o.openFiles(smoke, rows()); err == nil {
+		t.Error("a smoke run may write -report")
+	}
+	if err := f.save(results{origin: smoke}); err != nil {
+		t.Fatal(err)
+	}
+	if renderAgain(f) == nil {
+		t.Error("the samples of a smoke run may be rendered into -report")
+	}
+}
+
+// Measuring one row again keeps the samples of the others, but never mixes commits.
+func TestOneRowAgain(t *testing.T) {
+	f, err := scratchFiles(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	others := results{origin: origin{commit: "abc"}}.withRounds(idleRow(), blumfeld, resident.is(1))
+	if err := f.save(others.withRounds(startUpRow(), blumfeld, duration.is(1))); err != nil {
+		t.Fatal(err)
+	}
+	o := options{files: f}
+	kept, err := o.openFiles(others.origin, []row{startUpRow()})
+	if err != nil || kept.csv() != others.csv() || o.files != f {
+		t.Errorf("the same commit keeps:\n%s\nand writes %v; error: %v", kept.csv(), o.files, err)
+	}
+	kept, err = o.openFiles(origin{commit: "def"}, []row{startUpRow()})
+	if err != nil || kept.samples != nil || o.files == f {
+		t.Errorf("another commit keeps:\n%s\nand writes %v; error: %v", kept.csv(), o.files, err)
 	}
 }
 
@@ -82,7 +128,7 @@ func TestFilesAgree(t *testing.T) {
 		}
 		texts[file] = string(text)
 	}
-	if err := run(t.Context(), options{render: true, report: filepath.Join(dir, "performance.md"), readme: filepath.Join(dir, "README.md")}); err != nil {
+	if err := renderAgain(files{filepath.Join(dir, "performance.md"), filepath.Join(dir, "README.md")}); err != nil {
 		t.Fatal(err)
 	}
 	for file, text := range texts {
@@ -94,21 +140,14 @@ func TestFilesAgree(t *testing.T) {
 	}
 }
 
-// The page has all rows, each figure of CPU time has its baseline, and the text beside the tables stays short.
+// All published samples belong to current rows, and the text beside the tables stays short.
 func TestPublishedPage(t *testing.T) {
 	r, err := readResults("../../docs/reference/performance.csv")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, x := range rows() {
-		if mine := r.of(x); len(mine) == 0 || mine[0].ours == "" {
-			t.Errorf("the row %q has no figure; run make bench", x.name)
-		}
-	}
-	for _, e := range r.entries {
-		if e.name == cpuName && e.baseline == "" {
-			t.Errorf("the row %q has no baseline", e.row)
-		}
+	for _, s := range r.without(rows()).samples {
+		t.Errorf("the row %q no longer exists; run make bench", s.row)
 	}
 	page, err := os.ReadFile("../../docs/reference/performance.md")
 	if err != nil {

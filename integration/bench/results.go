@@ -11,93 +11,101 @@ import (
 	"strings"
 )
 
-// results are the contents of docs/reference/performance.csv. The tables and the chart are drawn from nothing else.
+// results are the raw samples, as in docs/reference/performance.csv. The tables and the chart are computed from nothing
+// else.
 type results struct {
 	origin
-	minutes string  // that the last run took
-	entries []entry // the entries of a row are adjacent
+	samples []sample // in the order of measurement
 }
 
-// origin is what all figures of a file have in common.
-type origin struct{ machine, commit, kafka string }
-
-// entry is one line of the CSV file: a figure of a row, or only a note if the row has failed. Its numbers are texts, so that they
-// keep their digits. A missing one is empty.
-type entry struct {
-	set, row string
-	figure
-	ours, theirs, baseline string // geometric means
-	ratio, low, high       string // ours divided by theirs, and its interval
-	pairs                  string
-	verdict, note          string
+// origin is what all samples of a file have in common.
+type origin struct {
+	machine, commit string
+	other           string // name and version of the other side
+	deviation       string // the flags that changed the method; such results are never published
 }
 
-// aboutSet has the first lines after the head, because CSV has no comments.
-const aboutSet = "about"
-
-var columns = []string{"set", "row", "figure", "unit", "better", "blumfeld", "kafka", "baseline", "ratio", "ratio_low", "ratio_high", "pairs", "verdict", "note"}
-
-// cells returns the fields of an entry in the order of the columns.
-func (e *entry) cells() []*string {
-	return slices.Concat([]*string{&e.set, &e.row, &e.name, &e.unit, (*string)(&e.direction)}, e.numbers(), []*string{&e.verdict, &e.note})
+// sample is one figure from one run.
+type sample struct {
+	row, broker string
+	round       int // from 1
+	measured
+	reason string // of a failure
 }
 
-func (e *entry) numbers() []*string {
-	return []*string{&e.ours, &e.theirs, &e.baseline, &e.ratio, &e.low, &e.high, &e.pairs}
+// aboutRow marks the lines that hold the origin, because CSV has no comments.
+const aboutRow = "about"
+
+const csvHead = "row,broker,round,figure,unit,better,value,histogram,text"
+
+type originField struct {
+	name  string
+	value *string
 }
 
-func (r *results) about() map[string]*string {
-	return map[string]*string{"machine": &r.machine, "commit": &r.commit, "kafka": &r.kafka, "minutes": &r.minutes}
+func (o *origin) fields() []originField {
+	return []originField{{"machine", &o.machine}, {"commit", &o.commit}, {"other", &o.other}, {"deviation", &o.deviation}}
 }
 
 func (r results) csv() string {
-	var about []entry
-	for name, value := range r.about() {
-		about = append(about, entry{set: aboutSet, row: name, note: *value})
-	}
-	slices.SortFunc(about, func(a, b entry) int { return strings.Compare(a.row, b.row) })
-	lines := [][]string{columns}
-	for _, e := range slices.Concat(about, r.entries) {
-		var line []string
-		for _, c := range e.cells() {
-			line = append(line, *c)
-		}
-		lines = append(lines, line)
+	var all []sample
+	for _, f := range r.fields() {
+		all = append(all, sample{row: aboutRow, measured: figure{name: f.name}.is(0), reason: *f.value})
 	}
 	var b strings.Builder
-	_ = csv.NewWriter(&b).WriteAll(lines) // a Builder cannot fail
+	b.WriteString(csvHead + "\n")
+	w := csv.NewWriter(&b)
+	for _, s := range append(all, r.samples...) {
+		value := strconv.FormatFloat(s.value, 'g', -1, 64)
+		_ = w.Write([]string{ // a Builder cannot fail
+			s.row, s.broker, strconv.Itoa(s.round), s.name, s.unit, string(s.direction), value, s.histogram.String(), s.reason,
+		})
+	}
+	w.Flush()
 	return b.String()
 }
 
-// parseResults is the reverse of results.csv.
+// parseResults is the inverse of results.csv.
 func parseResults(text string) (r results, err error) {
 	lines, err := csv.NewReader(strings.NewReader(text)).ReadAll()
 	if err != nil {
 		return results{}, err
 	}
-	if len(lines) == 0 || !slices.Equal(lines[0], columns) {
-		return results{}, fmt.Errorf("the first line must be %s", strings.Join(columns, ","))
+	if len(lines) == 0 || !slices.Equal(lines[0], strings.Split(csvHead, ",")) {
+		return results{}, fmt.Errorf("the first line must be %s", csvHead)
 	}
 	for _, line := range lines[1:] {
-		var e entry
-		for i, c := range e.cells() {
-			*c = line[i]
+		s, err := parseSample(line)
+		if err != nil {
+			return results{}, fmt.Errorf("row %q: %w", line[0], err)
 		}
-		for _, n := range e.numbers() {
-			if _, err := strconv.ParseFloat(*n, 64); err != nil && *n != "" {
-				return results{}, fmt.Errorf("row %q: %q is not a number", e.row, *n)
+		if s.row != aboutRow {
+			r.samples = append(r.samples, s)
+			continue
+		}
+		for _, f := range r.fields() {
+			if f.name == s.name {
+				*f.value = s.reason
 			}
-		}
-		if value := r.about()[e.row]; e.set == aboutSet && value != nil {
-			*value = e.note
-		} else {
-			r.entries = append(r.entries, e)
 		}
 	}
 	return r, nil
 }
 
-// readResults reads a CSV file. A missing file holds no figures.
+func parseSample(line []string) (s sample, err error) {
+	s = sample{row: line[0], broker: line[1], reason: line[8]}
+	s.figure = figure{line[3], line[4], direction(line[5])}
+	if s.round, err = strconv.Atoi(line[2]); err != nil {
+		return s, err
+	}
+	if s.value, err = strconv.ParseFloat(line[6], 64); err != nil {
+		return s, err
+	}
+	s.histogram, err = parseHistogram(line[7])
+	return s, err
+}
+
+// readResults reads a CSV file. A missing file holds no samples.
 func readResults(file string) (results, error) {
 	text, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -112,21 +120,18 @@ func readResults(file string) (results, error) {
 	return r, nil
 }
 
-// of returns the entries of a row.
-func (r results) of(x row) []entry {
-	return slices.DeleteFunc(slices.Clone(r.entries), func(e entry) bool { return e.row != x.name })
+// without drops the samples of some rows.
+func (r results) without(rows []row) results {
+	r.samples = slices.DeleteFunc(slices.Clone(r.samples), func(s sample) bool {
+		return slices.ContainsFunc(rows, func(x row) bool { return x.name == s.row })
+	})
+	return r
 }
 
-// with replaces the entries of one row. It sorts all entries by row, and drops those of rows that no longer exist.
-func (r results) with(all []row, o outcome) results {
-	var merged []entry
-	for _, x := range all {
-		if x.name == o.row.name {
-			merged = append(merged, o.entries()...)
-		} else {
-			merged = append(merged, r.of(x)...)
-		}
+// otherSide returns the broker name in the samples of the other side.
+func (o origin) otherSide() string {
+	if o.other == otherBlumfeld {
+		return otherBlumfeld
 	}
-	r.entries = merged
-	return r
+	return apacheKafka
 }

@@ -1,70 +1,82 @@
 package main
 
 import (
-	"errors"
-	"slices"
+	"reflect"
 	"strings"
 	"testing"
+	"time"
 )
 
-var testRows = []row{{set: "first", name: "produce", headline: true}, {set: "first", name: "consume"}, {set: "second", name: "join"}, {set: "third", name: "more"}}
+// latencies returns n equal samples.
+func latencies(n int, millis float64) measured {
+	var h histogram
+	h.record(time.Duration(millis * float64(time.Millisecond)))
+	h[len(h)-1] = int64(n)
+	return latency.from(h)
+}
 
-// testResults has three pairs of `produce`. `consume` has failed, `join` has no Kafka side, and `more` was not measured.
-func testResults() results {
-	produce := outcome{row: testRows[0], pairs: 3}
-	for _, v := range []float64{1, 4, 2} {
-		produce.add(blumfeld, measured{throughput, 1000 * v}, measured{cpuPerGiB, v})
-		produce.add(apacheKafka, measured{throughput, 2000}, measured{cpuPerGiB, 4 * v})
-		produce.add(bareLoop, measured{throughput, 5000}, measured{cpuPerGiB, 1}, measured{figure: overloaded})
+// withRounds adds one run with the same figures to each standard round.
+func (r results) withRounds(x row, broker string, list ...measured) results {
+	for round := 1; round <= standardRounds; round++ {
+		for _, m := range list {
+			r.samples = append(r.samples, sample{row: x.name, broker: broker, round: round, measured: m})
+		}
 	}
-	return results{origin: origin{"a machine", "abc", "Kafka 4"}, minutes: "1"}.
-		with(testRows, outcome{row: testRows[2], pairs: 1, samples: []sample{{blumfeld, measured{duration, 1}}}}).
-		with(testRows, outcome{row: testRows[1], failed: errors.New("it | broke\nhere")}).
-		with(testRows, produce)
+	return r
 }
 
 func TestCSV(t *testing.T) {
-	r := testResults()
-	const want = `set,row,figure,unit,better,blumfeld,kafka,baseline,ratio,ratio_low,ratio_high,pairs,verdict,note
-about,commit,,,,,,,,,,,,abc
-about,kafka,,,,,,,,,,,,Kafka 4
-about,machine,,,,,,,,,,,,a machine
-about,minutes,,,,,,,,,,,,1
-first,produce,throughput,MB/s,more,2000,2000,,1,0.019,53.1,3,inconclusive,
-first,produce,CPU,s/GiB,less,2,8,1,0.250,0.250,0.250,3,ahead,
-first,consume,,,,,,,,,,,,failed: it / broke here
-second,join,time,ms,less,1,,,,,,1,,
-`
-	if got := r.csv(); got != want {
-		t.Fatalf("got:\n%s\nwant:\n%s", got, want)
-	}
-	again, err := parseResults(want)
-	if err != nil || !slices.Equal(again.entries, r.entries) || again.origin != r.origin || again.minutes != r.minutes {
+	r := results{origin{"a machine", "abc", "Kafka 4", "-smoke"}, []sample{
+		{row: "produce, synced", broker: blumfeld, round: 1, measured: throughput.is(1.5)},
+		{row: "produce, synced", broker: apacheKafka, round: 1, measured: latencies(7, 1)},
+		{row: "consume", round: 2, measured: failure.is(0), reason: "it broke\nhere"},
+	}}
+	if again, err := parseResults(r.csv()); err != nil || !reflect.DeepEqual(again, r) {
 		t.Errorf("parseResults returned %+v and error %v, want %+v", again, err, r)
 	}
-	for _, text := range []string{"", "something else", want + "two,columns\n", strings.Replace(want, "2000", "fast", 1)} {
+	valid := r.csv()
+	for _, text := range []string{"", "other", valid + "two,columns\n", strings.Replace(valid, "1.5", "fast", 1)} {
 		if r, err := parseResults(text); err == nil {
 			t.Errorf("parseResults accepted %q and returned %+v, want an error", text, r)
 		}
 	}
 }
 
-// A row that runs again keeps the other rows. One that no longer exists is dropped.
-func TestRowAgain(t *testing.T) {
-	var got []string
-	again := outcome{row: testRows[1], samples: []sample{{blumfeld, measured{duration, 7}}}}
-	for _, e := range testResults().with(testRows[:2], again).entries {
-		got = append(got, e.row+" "+e.ours)
+func TestLines(t *testing.T) {
+	x := row{name: "produce", metrics: []metric{p99}}
+	pair := func(ours measured, theirs ...measured) results {
+		return results{}.withRounds(x, blumfeld, ours).withRounds(x, apacheKafka, theirs...)
 	}
-	if want := []string{"produce 2000", "produce 2", "consume 7"}; !slices.Equal(got, want) {
-		t.Errorf("the entries are %q, want %q", got, want)
+	fast, slow := latencies(2500, 1), latencies(2500, 4)
+	complete := pair(fast, slow)
+	stalled := pair(fast, slow)
+	stalled.samples[0].measured = latencies(2500, 100)
+	for _, c := range []struct {
+		name    string
+		results results
+		want    string // our value, and the result
+		fault   bool
+	}{
+		{"faster", complete, "0.993 ms: ahead", false},
+		{"slower", pair(slow, fast), "3.97 ms: behind", true},
+		{"5% slower", pair(latencies(2500, 1.05), fast), "1.05 ms: tie", false},
+		{"one bad run decides the pooled percentile", stalled, "100 ms: inconclusive", false},
+		{"too few samples in all", pair(latencies(2499, 1), slow), ": too few samples", false},
+		{"cold", pair(fast, slow, compiling.is(0.2)), "0.993 ms: ahead; Kafka not warm (JIT used 20% of a CPU)", false},
+		{"overloaded", pair(fast, slow, overloaded.is(0)), "0.993 ms: ahead; Kafka overloaded in 4 of 4 runs", false},
+		{"missing", results{}, ": not measured", true},
+		{"interrupted", results{samples: complete.samples[:3]}, ": only 3 of 4 rounds; too few samples", true},
+		{"failed", complete.withRounds(x, "", failure.is(0)), "0.993 ms: failed in round 1: ", true},
+	} {
+		l := c.results.line(x, p99)
+		if got := l.ours.String() + ": " + l.result(); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+		if err := c.results.faults([]row{x}, behind); (err != nil) != c.fault {
+			t.Errorf("%s: the faults are %v", c.name, err)
+		}
 	}
-}
-
-func TestFaults(t *testing.T) {
-	r := testResults()
-	r.entries[1].verdict = behind
-	if err, want := r.faults(testRows), "behind: produce\nfailed: consume\nnot measured: more"; err == nil || err.Error() != want {
-		t.Errorf("got %v, want %s", err, want)
+	if complete.faults([]row{x}, behind, ahead) == nil {
+		t.Error("a comparison with itself accepts a winner")
 	}
 }

@@ -8,60 +8,76 @@ import (
 	"time"
 )
 
-// load holds the settings that all rows share.
+// load holds the parameters of one run.
 type load struct {
-	bytes     int           // of values, in a run at top speed
-	sustained time.Duration // length of a run with a steady 40 MB/s
-	kafka     string        // path of the launcher of Kafka's tools
+	period  time.Duration // of the measurement
+	backlog int           // bytes that a consumer reads
+	maximum float64       // the other side's sustained MB/s in this round; 0 if unknown
+	round   int           // from 1
+	kafka   string        // path of the launcher of Kafka's tools
 }
 
-// rowWork is one run on one broker. It returns soon after ctx ends. It deletes its topics, except broker.keptTopic, which the next run of
-// the row uses again.
+// rowWork is one run on one broker. It returns soon after ctx ends. It deletes its topics, except broker.keptTopic,
+// which the next run of the row uses again.
 type rowWork = func(context.Context, load, *broker) ([]measured, error)
 
-// row is one load. It runs on both brokers in turn, and one run on each is a pair.
+// row is one workload. It runs on both brokers in turn, and one run on each is a pair.
 type row struct {
-	set   string // its chapter
-	name  string // unique, and clear to a newcomer
+	set   string // of its chapter
+	name  string // unique
 	setup setupKind
 	run   rowWork
-	// headline: README has its first figure, and promises that the client has its defaults.
-	headline bool
-	// noWarmUp: a warm-up would change the measured state, or timeouts decide the figures.
-	noWarmUp bool
-	// baseline: the row also runs on the bare loop. Each row with CPU time does, and one in which the machine's own stalls matter.
-	baseline bool
-	// fills: the row writes about load.bytes, and the machine must have free memory for them.
-	fills bool
-	// together: the row runs on all brokers at the same time, because it hardly loads the machine.
-	together bool
-	// slow: a pair takes many seconds, so the row may end after leastPairs.
-	slow bool
-	// once: a row without Kafka that takes too long for more than one run.
-	once bool
+
+	pairs    int           // in each round
+	period   time.Duration // of the measurement in each run
+	overhead time.Duration // the rest of a run, estimated as the mean of both brokers
+
+	metrics   []metric
+	headlines []metric // also shown in README
+	chartOnly bool
+
+	warmsUp  bool // it is part of Kafka's warm-up
+	anyJVM   bool // it does not depend on a warm JVM, so a cold one is not flagged
+	noKafka  bool
+	baseline bool // it also runs on the baseline server
+	kills    bool // it leaves a broker dead, so it must be the last of its set-up
 }
 
-// chapter is a set of rows, and a table on the page.
+// tabled returns the metrics that have a line in a table, and so a verdict.
+func (x row) tabled() []metric {
+	if x.chartOnly {
+		return nil
+	}
+	return x.metrics
+}
+
+// chapter is a set of rows, and a section of the page.
 type chapter struct {
 	set, title string
 	rows       []row
 }
 
+const chartSet = "chart"
+
 // chapters returns all rows in the order of the page. The rows of one set-up also run in this order.
 func chapters() []chapter {
 	return []chapter{
-		{"start", "Startup and idle", []row{startUpRow(), idleRow(), partitionsStartRow()}},
-		{"clients", "Peak throughput with default client settings", slices.Concat(clientRows(), toolRows())},
-		{"speed", "Peak throughput with a lightweight client", slices.Concat(produceRows(), fetchRows(), secureRows(), []row{flushRow(), commitRow(), shareRow(), transactionRow(), topicRow()})},
-		{"ordinary", "Typical workload: 30 MB/s of JSON", codecRows()},
-		{"latency", "Latency at the same load", slices.Concat(latencyRows(), produceLatencyRows(), []row{besideDiskRow()}, connectionRows(), []row{heartbeatRow()}, transactionLatencyRows())}, // after "speed", which warms up the same code
-		{"groups", "Rebalances", []row{classicJoinRow(), consumerJoinRow()}},
-		{"cluster", "Three brokers", clusterRows()},
-		{"mirror", "Mirroring compared with MirrorMaker 2", []row{mirrorRow()}},
-		{"spring", "Spring", springRows()},
-		{"tier", "Tiered storage", tierRows()},
-		{"partitions", "Many partitions", partitionRows()},
-		{"costs", "Other costs", slices.Concat([]row{connectionMemoryRow(), resetRow()}, registryRows(), joinRows())},
+		{"start", "Startup and idle", []row{startUpRow(), idleRow()}},
+		{"sustained", "Sustained load on one broker", []row{maximumRow(), shareOfMaximumRow(50), shareOfMaximumRow(80)}},
+		{"light", "Light load on one broker", []row{cpuRow(), endToEndRow()}},
+		{"backlog", "Reading a backlog", []row{consumeRow(), diskBacklogRow()}},
+		{"transactions", "Transactions", []row{
+			bulkTransactionRow(false), bulkTransactionRow(true), smallTransactionRow(false), smallTransactionRow(true),
+		}},
+		{"replicated", "Throughput with three replicas", []row{
+			replicatedMaximumRow(false), replicatedMaximumRow(true), diskRow(),
+		}},
+		// The latency rows come late, because they depend most on a warm JVM.
+		{chartSet, "Latency by offered load", chartRows()},
+		{"durable", "Latency with three replicas", durableRows()},
+		{"failover", "Failover", []row{failoverRow()}},
+		{"partitions", "Many partitions", []row{partitionsRow()}},
+		{"spring", "Spring", []row{springRow()}},
 	}
 }
 
@@ -73,6 +89,13 @@ func rows() (list []row) {
 		}
 	}
 	return list
+}
+
+func syncedName(name string, synced bool) string {
+	if synced {
+		return name + ", synced"
+	}
+	return name
 }
 
 // choose returns the rows that a comma-separated list selects. Each word in the list is the name of a set or a part of

@@ -4,112 +4,135 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 )
 
-// testRunner returns a runner with three fake brokers. They have no address, so the runner never restarts them.
-func testRunner() *runner {
-	r := newRunner(nil, load{}, effort{pairs: 4, time: 6 * time.Second, warmUp: 10 * time.Second})
-	r.logf, r.idleLimit = func(string, ...any) {}, 0
-	for _, name := range []string{blumfeld, apacheKafka, bareLoop} {
-		r.brokers = append(r.brokers, &broker{name: name})
-	}
-	return r
+// fakeRun carries out a plan on brokers without processes.
+type fakeRun struct {
+	*runner
+	results
+	events string // "|" for new brokers, "p" for the primer, and B or K for a run on Blumfeld or Kafka
 }
 
-// Each case lists the runs of one row: first the warm-ups, then the pairs. A run takes 2 s, and has the letter of its broker: B for
-// Blumfeld, K for Apache Kafka, l for the bare loop.
-func TestRunnerTurns(t *testing.T) {
-	initial := map[string]string{blumfeld: "B", apacheKafka: "K", bareLoop: "l"}
-	for _, c := range []struct {
-		name   string
-		row    row
-		costs  []float64 // of Apache Kafka's runs, and the last one repeats; the runs of the other brokers cost 1
-		cold   int       // runs in which its compilers are busy
-		want   string
-		remark string
-	}{
-		{"warm-up until the compilers rest", row{}, []float64{2}, 2, "B KKKK BKKBBKKB", "ahead"},
-		{"never warm", row{}, []float64{2}, 9, "B KKKKK BKKBBKKB", "ahead (Apache Kafka not fully warm)"},
-		{"with the bare loop", row{baseline: true}, []float64{2}, 0, "B KK l BKllKBBKllKB", "ahead"},
-		{"behind", row{noWarmUp: true}, []float64{0.5}, 0, "BKKBBKKB", "behind"},
-		{"slow", row{noWarmUp: true, slow: true}, []float64{2}, 0, "BKKBBK", "ahead"},
-		{"more pairs until it is decided", row{noWarmUp: true}, []float64{1.5, 3, 2}, 0, "BKKBBKKBBK", "ahead"},
-		{"until its time is over", row{noWarmUp: true}, []float64{0.5, 2, 1}, 0, "BKKBBKKBBKKB", "inconclusive"},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			order, x := "", c.row
-			x.run = func(ctx context.Context, _ load, b *broker) ([]measured, error) {
-				cost := 1.0
-				if b.name == apacheKafka {
-					cost = c.costs[min(strings.Count(order, "K"), len(c.costs)-1)]
-				}
-				order += initial[b.name]
-				return []measured{{cpuPerGiB, cost}}, sleep(ctx, 2*time.Second)
-			}
-			r := testRunner()
-			r.compileTime = func(*broker) time.Duration {
-				return time.Duration(min(strings.Count(order, "K"), c.cold)) * time.Second
-			}
-			o := r.row(t.Context(), x)
-			if want := strings.ReplaceAll(c.want, " ", ""); order != want || o.failed != nil {
-				t.Errorf("%s: the runs were %s, want %s; error: %v", c.name, order, want, o.failed)
-			}
-			if got, want := len(o.values(cpuPerGiB, blumfeld)), strings.Count(c.want[strings.LastIndex(c.want, " ")+1:], "B"); got != want || o.pairs != want {
-				t.Errorf("%s: the outcome has %d pairs and %d figures, want %d", c.name, o.pairs, got, want)
-			}
-			if got := o.entries()[0].remark(); got != c.remark {
-				t.Errorf("%s: Blumfeld is %q, want %q", c.name, got, c.remark)
-			}
-		})
-	}
-}
-
-// A row with the field "together" runs on both brokers at the same time.
-func TestRunnerTogether(t *testing.T) {
-	arrived := make(chan string)
-	x := row{noWarmUp: true, slow: true, together: true, run: func(ctx context.Context, _ load, b *broker) ([]measured, error) {
-		select { // needs both runs: one sends and the other receives
-		case arrived <- b.name:
-		case <-arrived:
-		case <-ctx.Done():
-			return nil, ctx.Err()
+func newFakeRun(e effort, list ...row) *fakeRun {
+	f := &fakeRun{}
+	for i, x := range list {
+		list[i].setup = onOneBroker
+		list[i].run = func(ctx context.Context, l load, b *broker) ([]measured, error) {
+			f.events += map[string]string{blumfeld: "B", apacheKafka: "K"}[b.name]
+			return x.run(ctx, l, b)
 		}
-		return []measured{{throughput, float64(len(b.name))}}, nil
-	}}
-	if o := testRunner().row(t.Context(), x); o.failed != nil || len(o.samples) != 2*leastPairs {
-		t.Errorf("the outcome is %+v, want two samples in each pair", o)
 	}
+	f.runner = &runner{
+		plan: newPlan(list, sides{}, e),
+		primer: row{run: func(ctx context.Context, l load, b *broker) ([]measured, error) {
+			f.events += "p"
+			return steadyResult(ctx, l, b)
+		}},
+		start: func(context.Context, stage) (map[string]*broker, func(), error) {
+			f.events += "|"
+			return map[string]*broker{blumfeld: {name: blumfeld}, apacheKafka: {name: apacheKafka}}, func() {}, nil
+		},
+		settle:      func(context.Context, map[string]*broker) {},
+		compileTime: func(*broker) time.Duration { return 0 },
+		take:        func(list []sample) { f.samples = append(f.samples, list...) },
+		logf:        func(string, ...any) {},
+	}
+	return f
 }
 
-// A row can fail or take too long. Its outcome says so, and the next row still runs. When the time for all rows is over, there is no further outcome.
-func TestRunnerFailures(t *testing.T) {
+func steadyResult(ctx context.Context, l load, b *broker) ([]measured, error) {
+	return []measured{throughput.is(float64(len(b.name)))}, sleep(ctx, max(l.period, time.Second))
+}
+
+func TestRunnerAlternates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), rowLimit+time.Hour/6)
-		defer cancel()
-		onKafka := func(name string, do func(ctx context.Context) error) row {
-			return row{name: name, noWarmUp: true, run: func(ctx context.Context, _ load, b *broker) ([]measured, error) {
-				if b.name == apacheKafka {
-					return []measured{{throughput, 1}}, do(ctx)
-				}
-				return []measured{{throughput, 2}}, nil
-			}}
+		f := newFakeRun(effort{}, row{name: "row", pairs: 2, warmsUp: true, run: steadyResult})
+		f.all(t.Context())
+		if want := "|pKBKKB|pKKBBK|pKBKKB|pKKBBK"; f.events != want {
+			t.Errorf("the runs were %s, want %s", f.events, want)
 		}
-		hangs := func(ctx context.Context) error {
-			<-ctx.Done()
-			return errors.New("a connection was closed")
-		}
-		good := func(context.Context) error { return nil }
-		var got []string
-		testRunner().all(ctx, []row{
-			onKafka("fails", func(context.Context) error { return errors.New("broke") }), onKafka("too long", hangs), onKafka("good", good),
-			onKafka("interrupted", hangs), onKafka("late", good),
-		}, func(o outcome) { got = append(got, o.row.name+": "+o.entries()[0].remark()) })
-		if want := []string{"fails: failed: Apache Kafka: broke", "too long: failed: Apache Kafka: the row took more than 15m0s", "good: ahead"}; !slices.Equal(got, want) {
-			t.Errorf("the outcomes are %q, want %q", got, want)
+		if got := len(f.series("row", apacheKafka, metric{figure: throughput}).runs()); got != 8 {
+			t.Errorf("Kafka has %d samples, want 8 without the warm-up", got)
 		}
 	})
+}
+
+// The warm-up of a JVM that keeps compiling ends on schedule, and its rows are flagged.
+func TestRunnerWithColdKafka(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := row{name: "row", pairs: 1, period: 10 * time.Second, warmsUp: true, run: steadyResult}
+		f := newFakeRun(effort{}, x)
+		began := time.Now()
+		f.compileTime = func(*broker) time.Duration { return time.Since(began) / 2 }
+		f.all(t.Context())
+		if late := time.Since(began) - f.total(); late < 0 || late > warmUpPeriod {
+			t.Errorf("the run ended %v after the planned time", late)
+		}
+		want := "behind; Kafka not warm (JIT used 50% of a CPU)"
+		if got := f.line(x, metric{figure: throughput}).result(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+func TestRunnerContinuesAfterFailures(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		list := []row{
+			{name: "fails", pairs: 1, run: func(ctx context.Context, l load, b *broker) ([]measured, error) {
+				if l.round == 2 && b.name == apacheKafka {
+					return nil, errors.New("it | broke\nhere")
+				}
+				return steadyResult(ctx, l, b)
+			}},
+			{name: "hangs", pairs: 1, run: func(ctx context.Context, _ load, _ *broker) ([]measured, error) {
+				<-ctx.Done()
+				return nil, errors.New("a connection was closed")
+			}},
+			{name: "good", pairs: 1, run: steadyResult},
+		}
+		f := newFakeRun(effort{}, list...)
+		f.all(t.Context())
+		got := []string{f.defect(list[0]), f.defect(list[1]), f.defect(list[2])}
+		want := []string{
+			"failed in round 2: Apache Kafka: it / broke here", "failed in round 1: Blumfeld: the run took more than 1m0s", "",
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+func TestBothSidesGetKafkasMaximum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var got []float64
+		maximum := row{name: maximumRow().name, pairs: 1, run: steadyResult}
+		share := row{name: "share", pairs: 1, run: func(ctx context.Context, l load, b *broker) ([]measured, error) {
+			got = append(got, l.maximum)
+			return steadyResult(ctx, l, b)
+		}}
+		newFakeRun(effort{rounds: 2}, maximum, share).all(t.Context())
+		if want := slices.Repeat([]float64{float64(len(apacheKafka))}, 4); !slices.Equal(got, want) {
+			t.Errorf("the runs got the maximum %v, want %v", got, want)
+		}
+	})
+}
+
+func TestStandardPlan(t *testing.T) {
+	p := newPlan(rows(), sides{}, effort{})
+	if p.total() > 57*time.Minute {
+		t.Errorf("the plan leaves too little of an hour for the build and for delays:\n%s", p)
+	}
+	for _, s := range p.stages {
+		for i, x := range s.rows {
+			if x.kills && i < len(s.rows)-1 {
+				t.Errorf("%q leaves a dead broker to later rows", x.name)
+			}
+			if slices.Contains(x.headlines, metric{figure: throughput}) && x.period < 30*time.Second {
+				t.Errorf("the headline throughput of %q lasts only %v", x.name, x.period)
+			}
+		}
+	}
 }

@@ -5,18 +5,17 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 )
 
-// setupKind says on which brokers a row runs. The brokers of one set-up do not run while the rows of another are measured.
+// setupKind says on which brokers a row runs. Only the brokers of one set-up run at a time.
 type setupKind int
 
 const (
-	onOneBroker setupKind = iota
-	onSecureBroker
+	onIdleBroker setupKind = iota // has no TLS listener and has served no load
+	onOneBroker
 	onCluster
-	// onProgram rows have no Kafka side. They get only the program and a directory, and start their own brokers.
+	// onProgram rows get only the program and a directory, and start their own brokers. They run once.
 	onProgram
 	// onSpring rows start a JVM, which starts the broker.
 	onSpring
@@ -24,59 +23,111 @@ const (
 
 // setup has the functions that return the brokers of a kind. They do not run yet.
 type setup struct {
-	kind  setupKind
-	ours  func(binary, work string, args ...string) (*broker, error)
-	kafka func(ctx context.Context, work, launcher string) (*broker, error)
-	bare  func(work string) *broker
+	kind    setupKind
+	name    string
+	ours    func(binary, work string, args ...string) (*broker, error)
+	kafka   func(ctx context.Context, work, launcher string) (*broker, error)
+	install func(context.Context) error // before the first round; may be nil
+	startUp time.Duration               // estimated, with Kafka
+	warmUp  time.Duration               // planned for Kafka in each round
 }
 
 func setups() []setup {
 	return []setup{
-		{onOneBroker, newBlumfeld, newKafka, newBare},
-		{onSecureBroker, secureNode, secureKafka, nil},
-		{onCluster, blumfeldCluster, kafkaCluster, bareCluster},
-		{onProgram, onlyProgram, nil, nil},
-		{onSpring, onlyProgram, embeddedKafka, nil},
+		{kind: onIdleBroker, name: "an idle broker", ours: newBlumfeld, kafka: newKafka, startUp: 9 * time.Second},
+		{kind: onOneBroker, name: "one broker", ours: blumfeldWithTLS, kafka: kafkaWithTLS,
+			startUp: 9 * time.Second, warmUp: 110 * time.Second},
+		{kind: onCluster, name: "three brokers", ours: blumfeldCluster, kafka: kafkaCluster,
+			startUp: 18 * time.Second, warmUp: 168 * time.Second},
+		{kind: onProgram, name: "Blumfeld alone", ours: onlyProgram},
+		{kind: onSpring, name: "Spring", ours: onlyProgram, kafka: embeddedKafka, install: installSpring,
+			startUp: 6 * time.Second},
 	}
 }
 
-// rows returns the rows that run in this set-up.
-func (s setup) rows(all []row) []row {
-	return slices.DeleteFunc(slices.Clone(all), func(r row) bool { return r.setup != s.kind })
+// sides says which programs a run compares.
+type sides struct {
+	binary  string // Blumfeld
+	against string // another build, which takes Kafka's place
+	alone   bool
+	kafka   string // the launcher
 }
 
-// brokers returns the sides of the comparison, in the order of their first turns.
-func (s setup) brokers(ctx context.Context, o options, work string) ([]*broker, error) {
-	ours, err := s.ours(o.binary, work)
+func (s sides) withKafka() bool { return s.against == "" && !s.alone }
+
+// of returns the names of the brokers that run a row.
+func (s sides) of(x row) []string {
+	names := []string{blumfeld}
+	switch {
+	case s.against != "":
+		return append(names, otherBlumfeld)
+	case s.withKafka() && !x.noKafka:
+		names = append(names, apacheKafka)
+	}
+	if x.baseline {
+		names = append(names, baseline)
+	}
+	return names
+}
+
+// broker returns one side of a set-up, with its files in a new directory below work.
+func (s sides) broker(ctx context.Context, setup setup, name, work string) (b *broker, err error) {
+	dir, err := os.MkdirTemp(work, "")
 	if err != nil {
 		return nil, err
 	}
-	list := []*broker{ours}
-	switch {
-	case s.kind == onSpring && (o.against != "" || o.alone):
-		return nil, errors.New("the jars for Spring are built from this tree, and compared with Apache Kafka")
-	case o.against != "":
-		dir := filepath.Join(work, "other")
-		if err := os.Mkdir(dir, 0o700); err != nil {
-			return nil, err
-		}
-		other, err := s.ours(o.against, dir)
-		if err != nil {
-			return nil, err
-		}
-		other.name = otherBlumfeld
-		list = append(list, other)
-	case s.kafka != nil && !o.alone:
-		kafka, err := s.kafka(ctx, work, o.kafka)
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, kafka)
+	switch name {
+	case blumfeld:
+		b, err = setup.ours(s.binary, dir)
+	case otherBlumfeld:
+		b, err = setup.ours(s.against, dir)
+	case apacheKafka:
+		b, err = setup.kafka(ctx, dir, s.kafka)
+	case baseline:
+		b = newBare(dir)
 	}
-	if s.bare != nil {
-		list = append(list, s.bare(work))
+	if err != nil {
+		return nil, err
 	}
-	return list, nil
+	b.name = name
+	return b, nil
+}
+
+// start starts new processes for all sides of a stage. The function `stop` ends them and deletes their files.
+func (s sides) start(ctx context.Context, st stage, work string) (_ map[string]*broker, stop func(), err error) {
+	if st.round == 1 && st.setup.install != nil {
+		if err := st.setup.install(ctx); err != nil {
+			return nil, nil, err
+		}
+	}
+	dir, err := os.MkdirTemp(work, "")
+	if err != nil {
+		return nil, nil, err
+	}
+	brokers := make(map[string]*broker)
+	stop = func() {
+		for _, b := range brokers {
+			discard(b)
+		}
+		os.RemoveAll(dir)
+	}
+	for _, x := range st.rows {
+		for _, name := range s.of(x) {
+			if brokers[name] != nil {
+				continue
+			}
+			b, err := s.broker(ctx, st.setup, name, dir)
+			if err == nil {
+				brokers[name] = b // even a failed start can leave some nodes of a cluster running
+				err = b.start(ctx)
+			}
+			if err != nil {
+				stop()
+				return nil, nil, err
+			}
+		}
+	}
+	return brokers, stop, nil
 }
 
 // onlyProgram returns a Blumfeld without a process, for rows that start their own.
@@ -116,12 +167,8 @@ func discard(brokers ...*broker) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	for _, b := range brokers {
-		discard(b.companions...)
-		b.site, b.companions = nil, nil
 		if b.kill != nil {
-			_ = b.kill(ctx)
-		} else if b.pid != 0 {
-			_ = b.stop(ctx)
+			_ = b.kill(ctx) // it may be dead already
 		}
 	}
 }

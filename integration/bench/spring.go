@@ -5,35 +5,38 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"time"
 )
 
-// springRows run the same tests with @EmbeddedKafka with and without our jars on the class path.
-func springRows() (list []row) {
-	for _, test := range [][2]string{{"test suite of a Spring Boot application", "shop.ShopTest"}, {"one small test with a Spring context", "cases.ContextTest"}} {
-		list = append(list, row{name: test[0], setup: onSpring, noWarmUp: true, slow: true, run: runSpring(test[1])})
-	}
-	return list
+var peakResident = figure{"peak RSS", "MiB", lowerIsBetter}
+
+// springRow runs the same test with @EmbeddedKafka, with and without our jars on the class path.
+func springRow() row {
+	return row{name: "a test with a Spring context", setup: onSpring, anyJVM: true,
+		pairs: 1, overhead: 6 * time.Second, metrics: metrics(duration, peakResident), run: runSpring}
 }
 
-// embeddedKafka builds the tests and our jars. The broker that it returns has no process.
-func embeddedKafka(ctx context.Context, work, _ string) (*broker, error) {
-	if out, err := exec.CommandContext(ctx, "compat/spring/install").CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("%w\n%s", err, out)
+// installSpring builds our jars, and the tests for the Spring Boot version that compat/spring/measure uses.
+func installSpring(ctx context.Context) error {
+	const script = `source compat/report.sh && compat/spring/install "$(listed compat/spring/boots | sed -n 1p)"`
+	if out, err := exec.CommandContext(ctx, "bash", "-c", script).CombinedOutput(); err != nil {
+		return fmt.Errorf("%w\n%s", err, out)
 	}
-	b, err := onlyProgram("", work)
-	b.name = apacheKafka
-	return b, err
+	return nil
 }
 
-func runSpring(class string) rowWork {
-	return func(ctx context.Context, _ load, b *broker) ([]measured, error) {
-		cmd := exec.CommandContext(ctx, "compat/spring/measure", map[string]string{blumfeld: "blumfeld", apacheKafka: "kafka"}[b.name], class)
-		cmd.Stderr = os.Stderr
-		out, err := cmd.Output()
-		var millis, kib float64
-		if err == nil {
-			_, err = fmt.Sscan(string(out), &millis, &kib)
-		}
-		return []measured{{duration, millis}, {figure{"peak RSS", "MiB", lowerIsBetter}, kib / 1024}}, err
+// embeddedKafka returns a broker without a process.
+func embeddedKafka(_ context.Context, work, _ string) (*broker, error) { return onlyProgram("", work) }
+
+func runSpring(ctx context.Context, _ load, b *broker) ([]measured, error) {
+	side := map[string]string{blumfeld: "blumfeld", apacheKafka: "kafka"}[b.name]
+	cmd := exec.CommandContext(ctx, "compat/spring/measure", side, "cases.ContextTest")
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, err
 	}
+	var millis, kib float64
+	_, err = fmt.Sscan(string(out), &millis, &kib)
+	return []measured{duration.is(millis), peakResident.is(kib / 1024)}, err
 }

@@ -7,56 +7,53 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"blumfeld/integration/process"
 )
 
+// idleAge is how long a broker has run before its idle costs are measured.
+const idleAge = 6 * time.Second
+
 func startUpRow() row {
-	return row{name: "startup", headline: true, noWarmUp: true, slow: true, run: startUp(0)}
+	return row{name: "startup", setup: onIdleBroker, anyJVM: true, pairs: 2, overhead: 3500 * time.Millisecond,
+		metrics: metrics(duration), headlines: metrics(duration), run: startUp}
 }
 
-func partitionsStartRow() row {
-	return row{name: "startup with 1,000 partitions, until all accept writes", noWarmUp: true, slow: true, run: startUp(1000)}
+func idleRow() row {
+	return row{name: "idle", setup: onIdleBroker, anyJVM: true, pairs: 1, period: 2 * time.Second, overhead: idleAge / 2,
+		metrics: metrics(resident, anonymous, idleCPU), headlines: metrics(resident, anonymous), run: idle}
 }
 
-// startUp measures the restart of a broker that has the given number of partitions.
-func startUp(partitions int32) rowWork {
-	return func(ctx context.Context, _ load, b *broker) (_ []measured, err error) {
-		var topic string
-		if partitions > 0 {
-			// With a record in each partition, the broker has files to open.
-			if topic, err = b.keep(ctx, partitions, func(topic string) error { return produceToAll(ctx, b.addr, topic, partitions) }); err != nil {
-				return nil, err
-			}
-		}
-		if err := b.stop(ctx); err != nil {
-			return nil, err
-		}
-		asking, cancel := context.WithCancel(ctx)
-		defer cancel()
-		type response struct {
-			at  time.Time
-			err error
-		}
-		received := make(chan response, 1)
-		go func() {
-			err := awaitMetadata(asking, b.addr, topic, partitions)
-			received <- response{time.Now(), err}
-		}()
-		startErr := b.start(ctx)
-		if startErr != nil {
-			cancel()
-		}
-		full := <-received
-		if err := errors.Join(startErr, full.err); err != nil {
-			return nil, err
-		}
-		if partitions > 0 {
-			err = produceToAll(ctx, b.addr, topic, partitions)
-			full.at = time.Now()
-		}
-		return []measured{{duration, ms(full.at.Sub(b.began))}}, err
+// startUp measures a restart, until the first complete Metadata response.
+func startUp(ctx context.Context, _ load, b *broker) ([]measured, error) {
+	if err := b.stop(ctx); err != nil {
+		return nil, err
 	}
+	running, alive := errgroup.WithContext(ctx)
+	var ready time.Time
+	running.Go(func() error {
+		err := awaitMetadata(alive, b.addr, "", 0)
+		ready = time.Now()
+		return err
+	})
+	running.Go(func() error { return b.start(alive) })
+	if err := running.Wait(); err != nil {
+		return nil, err
+	}
+	return []measured{duration.is(ms(ready.Sub(b.began)))}, nil
+}
+
+func idle(ctx context.Context, l load, b *broker) ([]measured, error) {
+	if err := sleep(ctx, time.Until(b.began.Add(idleAge))); err != nil {
+		return nil, err
+	}
+	c, err := b.costOf(func() error { return sleep(ctx, l.period) })
+	if err != nil {
+		return nil, err
+	}
+	memory, err := memoryOf(b)
+	return append(memory, idleCPU.is(1000*c.perSecond(c.cpu))), err
 }
 
 // awaitMetadata waits until a broker's Metadata response lists a broker and a leader for each partition of a topic. It

@@ -2,53 +2,70 @@ package main
 
 import (
 	"context"
-	"errors"
+	"strconv"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
-	manyTopics       = 20
-	topicsPartitions = 3
+	// segmentBytes is small enough that every partition rolls during a sustained run.
+	segmentBytes = 128 * megabyte
+	// retainedBytes bounds all replicas of a topic. It is far above the kernel's usual limit for dirty pages, so
+	// retention saves no broker a write.
+	retainedBytes int64 = 12 << 30
+	// neededBytes adds a segment for each replica, and what is written between two retention checks.
+	neededBytes int64 = 20 << 30
 )
 
-func topicRow() row {
-	return row{name: "create topics of 3 partitions, one at a time", run: createTopics}
+// loadSettings apply to both brokers under load. By default they would enforce retention only every five minutes.
+var loadSettings = []string{deletionDelay, "log.retention.check.interval.ms=2000"}
+
+// topicShape describes the topic of a row.
+type topicShape struct {
+	partitions int32
+	synced     bool
 }
 
-func createTopics(ctx context.Context, _ load, b *broker) (list []measured, err error) {
-	w, err := dial(ctx, b.addr)
+// keep returns the topic that all runs of the current row use. The first call creates it.
+func (s topicShape) keep(ctx context.Context, b *broker) (_ string, err error) {
+	if b.keptTopic != "" {
+		return b.keptTopic, nil
+	}
+	setting := func(name string, value int64) kmsg.CreateTopicsRequestTopicConfig {
+		return kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: new(strconv.FormatInt(value, 10))}
+	}
+	replicas := int64(s.partitions) * int64(max(1, len(b.nodes)))
+	configs := []kmsg.CreateTopicsRequestTopicConfig{
+		setting("segment.bytes", segmentBytes), setting("retention.bytes", retainedBytes/replicas),
+	}
+	if s.synced {
+		configs = append(configs, setting("flush.messages", 1))
+	}
+	b.keptTopic, err = newTopic(ctx, b.addr, s.partitions, configs...)
+	return b.keptTopic, err
+}
+
+// producer returns a producer for the kept topic.
+func (s topicShape) producer(ctx context.Context, b *broker, options ...kgo.Opt) (*producer, error) {
+	topic, err := s.keep(ctx, b)
 	if err != nil {
 		return nil, err
 	}
-	defer w.Close()
-	drop := kmsg.NewPtrDeleteTopicsRequest()
-	drop.Version, drop.TimeoutMillis = 5, 30_000
-	defer func() {
-		resp := kmsg.NewPtrDeleteTopicsResponse()
-		err = errors.Join(err, w.ask(drop, resp))
-		for _, t := range resp.Topics {
-			err = errors.Join(err, kerr.ErrorForCode(t.ErrorCode))
-		}
-	}()
-	c, err := b.costOf(func() error {
-		for i := range manyTopics {
-			t := kmsg.NewCreateTopicsRequestTopic()
-			t.Topic, t.NumPartitions, t.ReplicationFactor = groupName(i), topicsPartitions, 1
-			req := kmsg.NewPtrCreateTopicsRequest()
-			req.Version, req.TimeoutMillis = 7, 30_000
-			req.Topics = append(req.Topics, t)
-			resp := kmsg.NewPtrCreateTopicsResponse()
-			if err := w.ask(req, resp); err != nil {
-				return err
-			}
-			if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); err != nil {
-				return err
-			}
-			drop.TopicNames = append(drop.TopicNames, t.Topic)
-		}
+	return newProducer(ctx, b.addr, topic, options...)
+}
+
+func (b *broker) deleteKeptTopic(ctx context.Context) error {
+	if b.keptTopic == "" {
 		return nil
-	})
-	return []measured{{speed("topics/s"), c.perSecond(manyTopics)}}, err
+	}
+	topic := b.keptTopic
+	b.keptTopic = ""
+	return deleteTopic(context.WithoutCancel(ctx), b.addr, topic) // a run that has timed out must still free the disk
+}
+
+// uniqueName returns a name for a topic, group or transactional ID.
+func uniqueName(i int) string {
+	return "bench-" + strconv.FormatInt(time.Now().UnixNano(), 36) + "-" + strconv.Itoa(i)
 }

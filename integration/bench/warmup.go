@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,27 +11,75 @@ import (
 )
 
 const (
-	// warmUpLimit is the longest warm-up for one row.
-	warmUpLimit = 4 * time.Minute
-	// A JVM is warm if its compilers have used at most warmShare of one CPU during the last warmWindow.
-	warmWindow, warmShare = 4 * time.Second, 0.08
+	// A JVM is warm during a run if its JIT compilers use at most warmShare of one CPU. The results cannot tell, because
+	// one slow run hides a long climb.
+	warmShare = 0.08
+	notWarm   = "not warm"
+
+	warmUpPeriod = 4 * time.Second
 )
 
-// compiled is the CPU time of a JVM's compilers at some time of a warm-up.
-type compiled struct{ at, cpu time.Duration }
-
-// warm reports whether a warm-up may end. The figures cannot tell: one slow run hides a long climb.
-func warm(seen []compiled) bool {
-	last := seen[len(seen)-1]
-	for _, first := range slices.Backward(seen) {
-		if window := last.at - first.at; window >= warmWindow {
-			return float64(last.cpu-first.cpu) <= warmShare*float64(window)
-		}
+// warmUp exercises Kafka until it is warm or the time is over. It gets the time that is left until the first row is
+// due, within half of its planned time either way. That keeps the whole run on schedule.
+func (r *runner) warmUp(ctx context.Context, s stage, kafka *broker, left time.Duration) {
+	list := slices.DeleteFunc(slices.Clone(s.rows), func(x row) bool { return !x.warmsUp })
+	if len(list) == 0 {
+		return
 	}
-	return false
+	planned := r.warmUpOf(s.setup)
+	limit := min(max(left, planned/2), planned*3/2)
+	began := time.Now()
+	r.rotate(ctx, []row{r.primer}, kafka, began.Add(limit/2))
+	cold := r.rotate(ctx, list, kafka, began.Add(limit))
+	r.logf("  warm-up took %s, and left %s cold", clock(time.Since(began)), count(cold, "row"))
 }
 
-// compileTime returns the mean for the JVMs of a cluster, and adds those of the companions.
+// rotate runs rows in turn and drops the results. Taking turns shows the compilers all code paths early, so that no
+// later row invalidates compiled code. A row leaves the rotation after a warm run. rotate returns how many are left.
+func (r *runner) rotate(ctx context.Context, cold []row, kafka *broker, end time.Time) int {
+	cold = slices.Clone(cold)
+	for len(cold) > 0 && time.Now().Before(end) && ctx.Err() == nil {
+		x := cold[0]
+		cold = cold[1:]
+		l := r.loadOf(x)
+		if !r.smoke {
+			l.period, l.backlog = warmUpPeriod, l.backlog/2
+		}
+		list, err := r.run(ctx, x, l, kafka)
+		r.cleanUp(ctx, map[string]*broker{apacheKafka: kafka}, err != nil)
+		if err != nil {
+			r.logf("  warm-up, %s: %v", x.name, err)
+			continue
+		}
+		r.logf("  warm-up, %s: %s", x.name, summary(list))
+		if slices.ContainsFunc(list, func(m measured) bool { return m.figure == compiling && m.value > warmShare }) {
+			cold = append(cold, x)
+		}
+	}
+	return len(cold)
+}
+
+// primerRow begins each warm-up. HotSpot optimizes a method after thousands of calls, and most rows send few, large
+// requests. The primer sends many small ones, one at a time, which also leaves CPU time to the compilers.
+func primerRow() row { return row{name: "small requests", period: warmUpPeriod, run: prime} }
+
+func prime(ctx context.Context, l load, b *broker) ([]measured, error) {
+	const mostRecords = 4
+	p, err := topicShape{partitions: fewPartitions}.producer(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	defer p.Close()
+	sends := 0
+	for end := time.Now().Add(l.period); time.Now().Before(end); sends++ {
+		if err := p.produce(ctx, 1+sends%mostRecords); err != nil {
+			return nil, err
+		}
+	}
+	return []measured{speed("sends/s").is(float64(sends) / l.period.Seconds())}, nil
+}
+
+// compileTime returns the CPU time of a JVM's compilers, or the mean for the JVMs of a cluster.
 func compileTime(b *broker) (sum time.Duration) {
 	threads, _ := filepath.Glob("/proc/" + strconv.Itoa(b.pid) + "/task/*") // the pattern is valid
 	for _, thread := range threads {
@@ -44,9 +93,6 @@ func compileTime(b *broker) (sum time.Duration) {
 	}
 	for _, n := range b.nodes {
 		sum += compileTime(n) / time.Duration(len(b.nodes))
-	}
-	for _, c := range b.companions {
-		sum += compileTime(c)
 	}
 	return sum
 }

@@ -37,12 +37,6 @@ func dial(ctx context.Context, addr string) (*wire, error) {
 	}
 	w := &wire{conn: conn, reader: bufio.NewReader(conn), formatter: kmsg.NewRequestFormatter(kmsg.FormatterClientID("bench"))}
 	w.stop = context.AfterFunc(ctx, func() { conn.Close() })
-	if encrypted {
-		if err := w.logIn(ctx); err != nil {
-			w.Close()
-			return nil, err
-		}
-	}
 	return w, nil
 }
 
