@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -65,7 +66,8 @@ func (d *Dirs) Open(open func(vfs.FS, string, logstore.DirOptions) (*logstore.Di
 	files := segmentFiles(v)
 	closers := settings.DescriptorsOf(v).LogsAtOnce(len(v.LogDirs()), config.NumRecoveryThreadsPerDataDir.Of(v), closersPerThread)
 	for _, path := range v.LogDirs() {
-		behind := writebehind.New(d.opts.FS) // below the watch, because its calls may wait long for a busy disk
+		// Write-behind is below the watch, because its calls may wait long for a busy disk.
+		behind := writebehind.New(d.opts.FS, filepath.Join(path, "meta.properties"))
 		d.behind = append(d.behind, behind)
 		disk := &diskwatch.Disk{FS: behind}
 		dir, err := open(disk, path, logstore.DirOptions{

@@ -1,12 +1,12 @@
-// Package writebehind starts writeback of dirty pages in a steady stream, about a second after they are written.
-// Otherwise the kernel accumulates gigabytes and writes them in a burst that stalls appends, reads and syncs. The
-// package owns only writeback timing: it provides no durability and does not depend on file contents.
+// Package writebehind writes dirty pages to the disk in a steady stream, shortly after they are written. Otherwise the
+// kernel and the disk's write cache accumulate gigabytes, and the sync of a rolled segment writes them in one burst.
+// Appends wait for that burst whenever the file system must read or discard a block. The package owns only writeback
+// timing: it provides no durability and does not depend on file contents.
 package writebehind
 
 import (
 	"hash/crc32"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"blumfeld/logstore/vfs"
@@ -23,10 +23,10 @@ const (
 	piece = 1 << 20
 	// lag sets the rate: it is the backlog divided by this time. So the rate follows the writers, and bursts are spread
 	// out.
-	lag = time.Second
-	// flood is the most bytes that are handed over in the time `lag`. While the writers are faster, nothing is: a
-	// saturated disk would slow them down, and the page cache may hold the whole burst.
-	flood = 256 << 20
+	lag = 100 * time.Millisecond
+	// flushBytes is how much is handed over between two flushes of the disk's write cache. Some disks, virtual ones in
+	// particular, cache gigabytes and serve no other request during a flush.
+	flushBytes = 16 << 20
 )
 
 // starter is a file of vfs.OS on Linux. All other files are passed through.
@@ -38,9 +38,10 @@ type starter interface {
 // Disk is the file system of one log directory. It has a goroutine only while it has a backlog.
 type Disk struct {
 	vfs.FS
-	stop  chan struct{}
-	done  sync.WaitGroup
-	added atomic.Int64 // bytes since `run` has looked for a flood
+	cleanFile string
+	stop      chan struct{}
+	done      sync.WaitGroup
+	unflushed int64 // bytes handed over since flushCache; only `run` uses it
 
 	mu               sync.Mutex // never held during I/O
 	queue            []*file
@@ -48,8 +49,11 @@ type Disk struct {
 	running, stopped bool
 }
 
-// New wraps a file system. The caller must call Close.
-func New(fsys vfs.FS) *Disk { return &Disk{FS: fsys, stop: make(chan struct{})} }
+// New wraps a file system. cleanFile names a file on the same disk that never has unsynced writes; see flushCache. The
+// caller must call Close.
+func New(fsys vfs.FS, cleanFile string) *Disk {
+	return &Disk{FS: fsys, cleanFile: cleanFile, stop: make(chan struct{})}
+}
 
 // Close leaves the backlog and all later writes to the kernel.
 func (d *Disk) Close() {
@@ -69,7 +73,6 @@ func (d *Disk) add(f *file, from, to int64) {
 	if d.stopped {
 		return
 	}
-	d.added.Add(to - from)
 	if f.from < f.to {
 		from = min(from, f.from)
 	}
@@ -103,7 +106,7 @@ func (d *Disk) next() (f *file, off, n int64, pause time.Duration) {
 		f, d.queue = d.queue[0], d.queue[1:]
 		f.queued = false
 		if off, n = f.from, min(f.to-f.from, piece); n > 0 {
-			pause = lag * time.Duration(n) / time.Duration(min(d.backlog, flood))
+			pause = lag * time.Duration(n) / time.Duration(d.backlog)
 			d.setRange(f, off+n, f.to)
 			return f, off, n, pause
 		}
@@ -113,30 +116,41 @@ func (d *Disk) next() (f *file, off, n int64, pause time.Duration) {
 }
 
 func (d *Disk) run() {
-	looked, timer := time.Now(), time.NewTimer(lag)
+	timer := time.NewTimer(lag)
 	defer timer.Stop()
-	for due := looked.Add(lag); ; timer.Reset(time.Until(due)) {
+	for due := time.Now().Add(lag); ; timer.Reset(time.Until(due)) {
 		select {
 		case <-timer.C:
 		case <-d.stop:
 			return
-		}
-		if time.Since(looked) >= lag {
-			if looked = time.Now(); d.added.Swap(0) > flood {
-				due = looked.Add(lag)
-				continue
-			}
 		}
 		f, off, n, pause := d.next()
 		if f == nil {
 			return
 		}
 		f.start(off, n)
+		d.unflushed += n
+		if d.unflushed >= flushBytes {
+			d.unflushed = 0
+			d.flushCache()
+		}
 		// Make up for a late timer, but not for the time in which the disk took no more.
 		if due = due.Add(pause); time.Since(due) > 5*time.Millisecond {
 			due = time.Now()
 		}
 	}
+}
+
+// flushCache flushes the disk's write cache, which ext4 and XFS do for every fdatasync, even of a clean file. It must
+// not sync a file with unsynced writes: that would consume their write errors, and the owner's next Sync would wrongly
+// succeed. Failures are ignored, because nothing relies on this flush.
+func (d *Disk) flushCache() {
+	f, err := d.FS.Open(d.cleanFile)
+	if err != nil {
+		return
+	}
+	_ = f.Sync()
+	_ = f.Close()
 }
 
 // Open implements vfs.FS.

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,6 +22,43 @@ type kernel struct {
 
 	mu           sync.Mutex
 	calls, bytes int64
+	cached       int64 // bytes in the disk's write cache
+	flushes      int
+	openErr      error
+	syncErr      error
+	open         int // descriptors of the clean file
+}
+
+const cleanName = "/data/meta.properties"
+
+func (k *kernel) Open(name string) (vfs.File, error) {
+	if name != cleanName {
+		k.t.Errorf("opened %s", name)
+	}
+	if k.openErr != nil {
+		return nil, k.openErr
+	}
+	k.open++
+	return clean{k: k}, nil
+}
+
+// clean is a file without dirty pages, whose sync only flushes the disk's write cache.
+type clean struct {
+	vfs.File
+	k *kernel
+}
+
+func (f clean) Sync() error {
+	f.k.mu.Lock()
+	defer f.k.mu.Unlock()
+	f.k.cached = 0
+	f.k.flushes++
+	return f.k.syncErr
+}
+
+func (f clean) Close() error {
+	f.k.open--
+	return nil
 }
 
 func (k *kernel) Create(string) (vfs.File, error) { return &pages{k: k}, nil }
@@ -37,9 +75,14 @@ type pages struct {
 	vfs.File
 	k             *kernel
 	size, started int64
+	syncs         int
 }
 
-func (*pages) Sync() error  { return nil }
+func (f *pages) Sync() error {
+	f.syncs++
+	return nil
+}
+
 func (*pages) Close() error { return nil }
 
 func (f *pages) WriteAt(p []byte, off int64) (int, error) {
@@ -59,12 +102,13 @@ func (f *pages) StartWriteback(off, n int64) {
 		f.k.t.Errorf("%d bytes at %d of a file with %d bytes, of which the disk has %d", n, off, f.size, f.started)
 	}
 	f.started, f.k.calls, f.k.bytes = off+n, f.k.calls+1, f.k.bytes+n
+	f.k.cached += n
 }
 
 func withFiles(t *testing.T, n int, test func(*testing.T, *kernel, *Disk, []vfs.File)) {
 	synctest.Test(t, func(t *testing.T) {
 		k := &kernel{t: t}
-		d, files := New(k), make([]vfs.File, n)
+		d, files := New(k, cleanName), make([]vfs.File, n)
 		defer d.Close()
 		for i := range files {
 			files[i], _ = d.Create(fmt.Sprintf("/data/orders-%d/00000000000000000000.log", i))
@@ -74,7 +118,7 @@ func withFiles(t *testing.T, n int, test func(*testing.T, *kernel, *Disk, []vfs.
 }
 
 func TestSteadyWritesReachTheDiskEvenly(t *testing.T) {
-	const tick, perTick = 250 * time.Millisecond, 10_000_000
+	const tick, perTick = lag / 4, 10_000_000
 	for n, fewestPerCall := range map[int]int64{1: 1e6, 12: 1e6, 1000: 250e3} {
 		withFiles(t, n, func(t *testing.T, k *kernel, d *Disk, files []vfs.File) {
 			p, unwritten := make([]byte, perTick/n), int64(0)
@@ -132,34 +176,65 @@ func TestBusyDiskBlocksNoWriter(t *testing.T) {
 		}
 		files[1].Close()
 		close(k.hang)
-		wait.Pass(100 * time.Millisecond)
+		wait.Pass(lag / 10)
 		if _, bytes := k.take(); bytes < 5<<20 || bytes > 15<<20 {
-			t.Errorf("%d bytes in a tenth of a second, want a tenth of the backlog", bytes)
+			t.Errorf("%d bytes in a tenth of the lag, want a tenth of the backlog", bytes)
 		}
 	})
 }
 
-func TestFloodIsWrittenAfterwards(t *testing.T) {
+// However fast the writers are, a sync finds little to write, both in the page cache and in the disk's write cache.
+func TestFastWritersLeaveLittleForASync(t *testing.T) {
 	withFiles(t, 1, func(t *testing.T, k *kernel, d *Disk, files []vfs.File) {
 		p := make([]byte, 1<<20)
+		var dirty int64
 		for i := range int64(3000) {
 			files[0].WriteAt(p, i<<20)
 			wait.Pass(time.Millisecond)
-		}
-		if _, bytes := k.take(); bytes > 0 {
-			t.Errorf("%d bytes during the flood", bytes)
-		}
-		wait.Pass(5 * time.Second)
-		if _, bytes := k.take(); bytes < 3*flood || bytes > 5*flood {
-			t.Errorf("%d MiB in the five seconds after it", bytes>>20)
+			_, bytes := k.take()
+			dirty += int64(len(p)) - bytes
+			k.mu.Lock()
+			cached := k.cached
+			k.mu.Unlock()
+			if dirty > 150<<20 || cached > flushBytes+piece {
+				t.Fatalf("after %d MiB: %d MiB are dirty, and %d MiB are in the write cache", i, dirty>>20, cached>>20)
+			}
 		}
 	})
+}
+
+func TestFlushOfTheWriteCache(t *testing.T) {
+	for name, tc := range map[string]struct {
+		openErr, syncErr error
+		flushes          int
+	}{
+		"healthy":        {flushes: 3},
+		"the sync fails": {syncErr: syscall.EIO, flushes: 3},
+		"the open fails": {openErr: syscall.EMFILE},
+	} {
+		withFiles(t, 1, func(t *testing.T, k *kernel, d *Disk, files []vfs.File) {
+			k.openErr, k.syncErr = tc.openErr, tc.syncErr
+			const size = 3*flushBytes + flushBytes/2
+			p := make([]byte, 1<<20)
+			for off := int64(0); off < size; off += 1 << 20 {
+				files[0].WriteAt(p, off)
+				d.done.Wait() // the count must survive idle periods
+			}
+			if _, bytes := k.take(); bytes <= size-step || k.flushes != tc.flushes || k.open != 0 {
+				t.Errorf("%s: %d bytes, %d flushes, %d open descriptors; want %d, %d, 0",
+					name, bytes, k.flushes, k.open, size, tc.flushes)
+			}
+			if files[0].(*file).starter.(*pages).syncs > 0 {
+				t.Errorf("%s: the segment was synced, which hides its write errors from the log", name)
+			}
+		})
+	}
 }
 
 func TestFileSystems(t *testing.T) {
 	for fsys, want := range map[vfs.FS]bool{vfs.OS{}: runtime.GOOS == "linux", vfs.NoSync{}: false, vfs.NewMem(nil): false} {
 		synctest.Test(t, func(t *testing.T) {
-			d, name := New(fsys), filepath.Join(t.TempDir(), "0.log")
+			d, name := New(fsys, cleanName), filepath.Join(t.TempDir(), "0.log")
 			defer d.Close()
 			if f, err := d.Open(name); f != nil || err == nil {
 				t.Errorf("%T: a missing file gives %v, %v", fsys, f, err)
