@@ -33,8 +33,8 @@ type powerSupply struct {
 	workload *powerloss.Workload
 	down     chan struct{} // gets a value after each cut
 
-	durable      bool
-	journalSyncs atomic.Int64
+	durable     bool
+	journalUsed atomic.Pointer[time.Time] // the first sync of a journal on any node
 
 	mu      sync.Mutex // also guards the processes and disks of the nodes
 	random  *rand.Rand
@@ -68,13 +68,24 @@ func (s *powerSupply) start(i int) {
 		isSync := op.Kind == vfs.OpSync || op.Kind == vfs.OpSyncDir
 		if isSync && s.attached(n, disk) {
 			if isJournal(op.Path) {
-				s.journalSyncs.Add(1)
+				s.journalUsed.CompareAndSwap(nil, new(time.Now()))
 			}
 			s.syncPoint(fmt.Sprintf("the sync of %s on node %d", op.Path, i+1))
 		}
 		return nil
 	}
 	s.cluster.launch(i)
+}
+
+// journalCheckpointAge is the age at which logstore flushes the logs of a journal file and then frees the file.
+const journalCheckpointAge = 30 * time.Second
+
+// approachCheckpoint starts a journal, and idles until shortly before its checkpoint.
+func (s *powerSupply) approachCheckpoint(before time.Duration) {
+	write := powerloss.Step{Op: powerloss.Write, Topic: powerloss.Quiet}
+	<-s.workload.Run(powerloss.Script{write, write, {Op: powerloss.Commit}})
+	wait.True(s.cluster.T, func() bool { return s.journalUsed.Load() != nil })
+	wait.Pass(time.Until(s.journalUsed.Load().Add(journalCheckpointAge - before)))
 }
 
 func isJournal(file string) bool { return strings.HasPrefix(path.Base(file), "journal-") }
@@ -176,7 +187,7 @@ func (s *powerSupply) run(scripts []powerloss.Script, cuts ...powerCut) (reached
 // finish checks the final state. Durable brokers must also have used the journal, or the test has not covered it.
 func (s *powerSupply) finish() {
 	s.workload.Finish()
-	if s.durable && s.journalSyncs.Load() == 0 {
+	if s.durable && s.journalUsed.Load() == nil {
 		s.cluster.T.Error("no broker has synced a journal")
 	}
 }

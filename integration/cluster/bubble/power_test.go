@@ -166,6 +166,9 @@ func runPowerSeed(t *testing.T, seed uint64) {
 			"transaction.remove.expired.transaction.cleanup.interval.ms=300")
 	}
 	s := newPowerSupply(powerCluster(t, size, latency, properties...), o, seed)
+	if o.Durable && random.IntN(5) == 0 {
+		s.approachCheckpoint(time.Duration(random.IntN(100)) * time.Millisecond)
+	}
 	for range 2 {
 		var scripts []powerloss.Script
 		for range o.Producers {

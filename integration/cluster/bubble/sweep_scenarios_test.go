@@ -60,6 +60,7 @@ func sweepScenarios() []sweepScenario {
 		{name: "move-out", replicas: []int32{1}, prepare: (*sweep).moveOut},
 		{name: "journal-append", journal: true, prepare: (*sweep).journalAppend},
 		{name: "journal-replay", journal: true, prepare: (*sweep).journalReplay},
+		{name: "journal-checkpoint", journal: true, prepare: (*sweep).journalCheckpoint},
 		{name: "journal-follower", journal: true, replicas: []int32{2, 1}, prepare: (*sweep).journalAppend},
 	}
 }
@@ -221,6 +222,21 @@ func (s *sweep) journalReplay() sweepStep {
 	s.retry("write", s.journalAppend())
 	s.crash(0)
 	return s.inOrder(s.write)
+}
+
+// journalCheckpoint waits until an idle journal is removed.
+func (s *sweep) journalCheckpoint() sweepStep {
+	s.retry("write", s.journalAppend())
+	wait.Pass(journalCheckpointAge - sweepInterval)
+	removed := func() error {
+		entries, err := s.node[0].disk.ReadDir(dataDir)
+		s.Check(err)
+		if slices.ContainsFunc(entries, func(e vfs.Entry) bool { return isJournal(e.Name) }) {
+			return errors.New("the journal still exists")
+		}
+		return nil
+	}
+	return s.inOrder(removed, s.write)
 }
 
 func (s *sweep) roll() sweepStep {

@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	sweepSeeds = flag.Int("sweep.seeds", 54, "number of seeds of TestErrorSweep, counted from -seed")
+	sweepSeeds = flag.Int("sweep.seeds", 57, "number of seeds of TestErrorSweep, counted from -seed")
 	sweepAll   = flag.Bool("sweep.all", false, "TestErrorSweep tries every fault of each seed, not a random one")
 
 	sweepDurable = flag.Bool("sweep.durable", false, "TestErrorSweep uses only durable brokers, not a sample")
