@@ -17,7 +17,7 @@ import (
 func (l *Log) AppendAsLeader(b batch.Batch, leaderEpoch int32) (AppendInfo, error) {
 	info, err := l.WriteAsLeader(b, leaderEpoch, Verification{})
 	if err == nil && info.FlushDue {
-		err = l.syncTo(info.LastOffset + 1)
+		err = l.FlushTo(info.LastOffset + 1)
 	}
 	return info, err
 }
@@ -185,7 +185,7 @@ func (l *Log) AppendAsFollower(batches []byte) error {
 		return err
 	}
 	if end := l.offsets.end.Load(); l.flushDue(l.cfg.Load(), end) {
-		return l.syncTo(end)
+		return l.FlushTo(end)
 	}
 	return nil
 }

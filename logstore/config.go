@@ -88,7 +88,7 @@ type AppendInfo struct {
 	LogAppendTime int64 // ms; -1 if the batch keeps the producer's timestamps
 	LogStart      int64
 	MaxTimestamp  int64 // ms; -1 if the batch has no timestamp
-	FlushDue      bool  // the caller must sync up to LastOffset+1 before responding; see SyncAll
+	FlushDue      bool  // the caller must call FlushTo(LastOffset+1) before responding to the producer
 	Duplicate     bool  // a retry of an idempotent producer: the log already has the batch at these offsets
 }
 

@@ -324,7 +324,7 @@ func (d *Dir) dropLog(tp topicPartition) {
 // CloseAsStray closes a log, renames its directory and keeps it for inspection.
 func (d *Dir) CloseAsStray(l *Log) error {
 	d.logger.Warn("marking log as stray", "topic", l.tp.topic, "partition", l.tp.partition, "end", l.offsets.end.Load())
-	_ = l.FlushTo(l.flusher.journaled.Load()) // replay skips strays; best effort, because the log may be corrupt
+	_ = l.flushFilesTo(l.flusher.journaled.Load()) // replay skips strays; best effort, because the log may be corrupt
 	if err := d.retireLog(l, d.suffixedName(l.tp, strayDirSuffix)); err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ import (
 // The manifest picks up the new recovery point at a later commit. A stale value is safe, since it only makes recovery
 // check more batches; saveGap handles the one exception. A failed fsync is never retried; see syncError.
 //
-// Records above the recovery point can also be durable, in the journal. Acknowledgments rely on that; see SyncAll.
+// Records above the recovery point can also be durable, in the journal. That is enough for the exported methods.
 //
 // Lock order: Log.flushes, flushState.mu, Log.mu. Concurrent callers queue in Log.flushes and share one flush. Holding
 // flushState.mu throughout prevents a truncation from invalidating the captured offset.
@@ -44,8 +44,8 @@ type flushState struct {
 	truncation    unsyncedTruncation
 }
 
-// covers reports whether the records below offset will survive a crash even without the journal.
-func (f *flushState) covers(offset int64) bool {
+// isDurableInFiles reports whether the records below offset will survive a crash even without the journal.
+func (f *flushState) isDurableInFiles(offset int64) bool {
 	return f.recoveryPoint.Load() >= offset && f.gapEnd.Load() > offset
 }
 
@@ -95,11 +95,17 @@ func (l *Log) FlushIfDue(now int64) error {
 	return l.Flush()
 }
 
-// FlushTo makes the previously appended records below offset durable, so that the caller may acknowledge them.
-// Concurrent callers share one flush. FlushTo waits for the disk, so the caller must not hold locks. After an error it
-// is unknown which records are durable. A failed sync takes the log directory offline and is never retried.
+// FlushTo makes the previously appended records below offset durable, so that the caller may acknowledge them. It is
+// [SyncAll] for one log.
 func (l *Log) FlushTo(offset int64) error {
-	if l.flusher.covers(offset) {
+	requests := [1]SyncRequest{{Log: l, End: offset}}
+	SyncAll(requests[:])
+	return requests[0].Err
+}
+
+// flushFilesTo is like FlushTo, but does not rely on the journal, and so advances the recovery point to offset.
+func (l *Log) flushFilesTo(offset int64) error {
+	if l.flusher.isDurableInFiles(offset) {
 		return nil
 	}
 	return l.flush()
@@ -147,7 +153,7 @@ func (l *Log) FlushSoon(delay time.Duration, done func()) {
 	}
 	end := l.offsets.end.Load()
 	l.dir.worker.add(delay, func() {
-		_ = l.syncTo(end) // the flush handles its own errors, and IsFlushed remains false
+		_ = l.FlushTo(end) // the flush handles its own errors, and IsFlushed remains false
 		l.flushScheduled.Store(false)
 		done()
 	})

@@ -207,11 +207,11 @@ func (l *Log) SkipTo(offset int64) error {
 	if err != nil {
 		return err
 	}
-	return l.Flush()
+	return l.flushFilesTo(offset)
 }
 
-// Persist makes the records, the directory rename and the producer snapshot durable after ReplaceCurrent, so that the
-// old log can be deleted. Flush is not enough, because it does nothing if all records are already durable.
+// Persist makes the records, the directory's name and the producer snapshot durable, as is necessary after
+// ReplaceCurrent or SetProducers. Flush is not enough, because it does nothing if all records are already durable.
 func (l *Log) Persist() error {
 	if err := l.flush(); err != nil {
 		return err

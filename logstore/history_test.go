@@ -386,7 +386,7 @@ func (h *history) retry(id int64) {
 
 func (h *history) flush() {
 	h.note("flush")
-	if h.log.flusher.recoveryPoint.Load() < h.end {
+	if h.log.flusher.durableEnd() < h.end || h.log.flusher.journaled.Load() > 0 {
 		h.truncated = nil
 	}
 	h.fatalIf(h.log.Flush())

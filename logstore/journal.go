@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"blumfeld/logstore/internal/journal"
+	"blumfeld/logstore/vfs"
 )
 
 // The journal
@@ -23,7 +24,7 @@ import (
 //     and before another log takes the name of the partition directory.
 //   - A journal file is removed or reused only after its logs were flushed; see journal_checkpoint.go.
 //
-// The journal is only an optimization. A log that it cannot take, for whatever reason, is flushed instead.
+// A log that the journal cannot take, for whatever reason, is flushed instead.
 //
 // Lock order: flusher.mu, dirJournal.commits, dirJournal.writeMu, and then either segment.mu or dirJournal.mu. A commit
 // serves many logs, so it takes neither flusher.mu nor Log.mu.
@@ -42,6 +43,7 @@ type dirJournal struct {
 	enabled atomic.Bool
 	limits  journalLimits
 	commits groupCommit
+	running *journalCheckpoint // used only by the worker; nil if there is none
 
 	writeMu sync.Mutex // held while a frame is built, written and synced
 	frame   journal.Frame
@@ -53,6 +55,8 @@ type dirJournal struct {
 	active *journalFile // receives new frames
 	sealed *journalFile // waits for its logs to be flushed
 	spare  *journalFile // has no frames, and becomes the next active file
+
+	unreplayed map[topicPartition][]journal.Write // of missing partition directories; guarded by mu; see AdoptMoved
 }
 
 // journalCursor is the position in a segment up to which a log is durable. A log without a cursor cannot use the
@@ -68,9 +72,19 @@ func (d *Dir) UseJournal() { d.journal.enabled.Store(true) }
 // joinJournal sets the cursor to the end of a completed flush. The caller holds flusher.mu.
 func (l *Log) joinJournal(flushed journalCursor) {
 	syncsWrites := l.cfg.Load().FlushMessages != math.MaxInt64
-	if syncsWrites && l.dir.journal.enabled.Load() && !l.isFuture() {
+	if syncsWrites && l.dir.journal.enabled.Load() && l.replayCanFind(flushed.segment) {
 		l.cursor.Store(new(flushed))
 	}
+}
+
+// replayCanFind reports whether a segment's file is certain to be where replay looks for it. That excludes future logs,
+// suspended swaps, and symbolic links, whose target may not be mounted yet after a power loss.
+func (l *Log) replayCanFind(s *segment) bool {
+	if s.path() != fileName(l.dir.file(l.tp.name()), s.base, logSuffix) || l.files.hasSymlink {
+		return false
+	}
+	_, err := vfs.Readlink(l.dir.fs.FS, l.path)
+	return err != nil
 }
 
 // leaveJournal must be called before existing bytes of a segment change. It makes the log independent of the journal
@@ -147,11 +161,13 @@ func (j *dirJournal) commit() error {
 		return err
 	}
 
+	now := j.dir.opts.Now()
 	for _, a := range added {
+		a.log.flusher.lastFlushMs.Store(now.UnixMilli())
 		a.log.cursor.CompareAndSwap(a.from, a.to) // a flush or leaveJournal takes precedence
 		a.log.flusher.journaled.Store(a.end)
 	}
-	j.dir.work.Flushes.Add(j.dir.opts.Now().Sub(began))
+	j.dir.work.Flushes.Add(now.Sub(began))
 	return nil
 }
 

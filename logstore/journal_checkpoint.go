@@ -3,13 +3,17 @@ package logstore
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"blumfeld/logstore/internal/journal"
 )
 
 // A journal checkpoint bounds the journal's size and age. It seals the active file, so that new frames go to another
-// one, flushes the logs that the sealed file holds, and then reuses or removes that file. Checkpoints run on the
-// directory's worker, one at a time, and commits continue meanwhile.
+// one, flushes the logs that the sealed file holds, and then reuses or removes that file.
+//
+// Flushing many logs in a row would delay the commits, which share the disk. As in PostgreSQL, a checkpoint is therefore
+// spread out: it takes half as long as the file was active, and so normally ends before the next one is due. Each flush
+// is a separate job of the directory's worker.
 
 // journalLimits determine when checkpoints run. Tests lower them.
 type journalLimits struct {
@@ -41,6 +45,7 @@ func (j *dirJournal) activeFile() (*journalFile, error) {
 		}
 	}
 
+	file.since = j.dir.opts.Now()
 	j.next.Salt = file.salt
 	j.next.Generation++
 	j.mu.Lock()
@@ -50,50 +55,110 @@ func (j *dirJournal) activeFile() (*journalFile, error) {
 	return file, nil
 }
 
+// journalCheckpoint is the progress of one checkpoint. Only the worker uses it.
+type journalCheckpoint struct {
+	file     *journalFile
+	logs     []heldLog // not flushed yet
+	next     time.Time // when logs[0] is due
+	interval time.Duration
+}
+
+// scheduleCheckpoint begins a checkpoint after a delay, if the file is still active then.
 func (j *dirJournal) scheduleCheckpoint(delayMs int64, file *journalFile) {
 	j.dir.scheduleAfter(delayMs, func() {
-		err := j.dir.handleError("checkpoint the journal", j.checkpoint(file))
-		if err != nil && j.dir.Offline() == nil {
-			j.scheduleCheckpoint(checkpointRetryMs, file)
+		j.mu.Lock()
+		isActive := j.active == file
+		j.mu.Unlock()
+		if isActive {
+			j.beginCheckpoint(file)
 		}
 	})
 }
 
-// checkpoint frees a file, unless that has already happened.
-func (j *dirJournal) checkpoint(file *journalFile) error {
-	if err := j.freeSealed(); err != nil { // left by a failed checkpoint
-		return err
+func (j *dirJournal) beginCheckpoint(file *journalFile) {
+	// If the load has grown, the previous checkpoint is still running. Its schedule no longer matters.
+	for j.running != nil {
+		if err := j.advanceCheckpoint(j.running); err != nil {
+			j.retry(err, func() { j.scheduleCheckpoint(0, file) })
+			return
+		}
 	}
-	j.seal(file)
-	return j.freeSealed()
+
+	logs := j.seal(file)
+	slices.SortFunc(logs, func(a, b heldLog) int { return a.log.tp.compare(b.log.tp) }) // for deterministic tests
+	now := j.dir.opts.Now()
+	duration := min(now.Sub(file.since), time.Duration(j.limits.checkpointMs)*time.Millisecond) / 2
+	j.running = &journalCheckpoint{file: file, logs: logs, next: now, interval: duration / time.Duration(max(len(logs), 1))}
+	j.continueCheckpoint(j.running)
 }
 
-// seal seals a file if it is the active one.
-func (j *dirJournal) seal(file *journalFile) {
-	j.writeMu.Lock()
-	defer j.writeMu.Unlock()
-	if j.active != file {
+// continueCheckpoint takes one step and schedules the next.
+func (j *dirJournal) continueCheckpoint(c *journalCheckpoint) {
+	if j.running != c {
 		return
 	}
+	again := func() { j.continueCheckpoint(c) }
+	if err := j.advanceCheckpoint(c); err != nil {
+		j.retry(err, again)
+		return
+	}
+	if j.running == c {
+		j.dir.worker.add(min(c.next.Sub(j.dir.opts.Now()), c.interval), again)
+	}
+}
+
+// retry schedules a job if err is transient, and otherwise takes the directory offline.
+func (j *dirJournal) retry(err error, job func()) {
+	_ = j.dir.handleError("checkpoint the journal", err)
+	if j.dir.Offline() == nil {
+		j.dir.scheduleAfter(checkpointRetryMs, job)
+	}
+}
+
+// seal seals the active file and returns its logs.
+func (j *dirJournal) seal(file *journalFile) []heldLog {
+	j.writeMu.Lock()
+	defer j.writeMu.Unlock()
 	j.frame = journal.Frame{} // an idle journal keeps no buffer
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.sealed, j.active = file, nil
+	return slices.Collect(maps.Values(file.logs))
 }
 
-// freeSealed flushes the logs of the sealed file. It then keeps the file for reuse if the journal is busy, and
-// otherwise removes it, along with any spare.
-func (j *dirJournal) freeSealed() error {
-	j.mu.Lock()
-	file := j.sealed
-	j.mu.Unlock()
-	if file == nil {
+// advanceCheckpoint flushes the next log. After the last one, it frees the file and ends the checkpoint.
+func (j *dirJournal) advanceCheckpoint(c *journalCheckpoint) error {
+	if len(c.logs) > 0 {
+		if err := c.logs[0].flush(); err != nil {
+			return err
+		}
+		c.logs = c.logs[1:]
+		c.next = c.next.Add(c.interval)
+	}
+	if len(c.logs) > 0 {
 		return nil
 	}
-	if err := j.flushHeldLogs(file); err != nil {
+	if err := j.free(c.file); err != nil {
 		return err
 	}
+	j.running = nil
+	return nil
+}
 
+// flush makes the journal's copy of the records unnecessary. A log that was deleted or lost needs none.
+func (h heldLog) flush() error {
+	err := h.log.flushFilesTo(h.end)
+	if h.log.closed.Load() || h.log.corruption.dataLoss.Load() != nil {
+		return nil
+	}
+	return err
+}
+
+// free keeps the sealed file for reuse if the journal is busy, and otherwise removes it, along with any spare.
+func (j *dirJournal) free(file *journalFile) error {
+	if err := j.dir.checkOnline(); err != nil {
+		return err
+	}
 	j.mu.Lock()
 	busy := j.active != nil
 	j.mu.Unlock()
@@ -112,23 +177,6 @@ func (j *dirJournal) freeSealed() error {
 	defer j.mu.Unlock()
 	j.sealed, j.spare = nil, spare
 	return nil
-}
-
-// flushHeldLogs makes a sealed file unnecessary. It flushes one log at a time, which leaves the disk to the commits.
-func (j *dirJournal) flushHeldLogs(file *journalFile) error {
-	j.mu.Lock()
-	held := slices.Collect(maps.Values(file.logs))
-	j.mu.Unlock()
-	slices.SortFunc(held, func(a, b heldLog) int { return a.log.tp.compare(b.log.tp) }) // for deterministic tests
-
-	for _, h := range held {
-		err := h.log.FlushTo(h.end)
-		isGone := h.log.closed.Load() || h.log.corruption.dataLoss.Load() != nil
-		if err != nil && !isGone {
-			return err
-		}
-	}
-	return j.dir.checkOnline()
 }
 
 func (j *dirJournal) removeSpare() error {

@@ -3,6 +3,7 @@ package logstore
 import (
 	"errors"
 	"math/rand/v2"
+	"time"
 
 	"blumfeld/logstore/internal/journal"
 	"blumfeld/logstore/vfs"
@@ -16,12 +17,13 @@ const (
 
 // journalFile is one use of a journal file. Its name is durable.
 type journalFile struct {
-	dir  *Dir
-	salt journal.Salt
-	f    vfs.File
-	end  int64 // position after the last frame
-	size int64
-	logs map[topicPartition]heldLog // the logs with writes that were not revoked
+	dir   *Dir
+	salt  journal.Salt
+	f     vfs.File
+	end   int64 // position after the last frame
+	size  int64
+	since time.Time                  // when it became the active file
+	logs  map[topicPartition]heldLog // the logs with writes that were not revoked
 }
 
 // heldLog is a log whose records below end may be durable only in the journal.

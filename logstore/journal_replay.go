@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -76,6 +77,14 @@ func (d *Dir) replayLog(name string, writes []journal.Write) error {
 	if !ok {
 		return fmt.Errorf("%w: invalid log name %q", journal.ErrCorrupt, name)
 	}
+	_, err := d.fs.Stat(d.file(name))
+	if errors.Is(err, fs.ErrNotExist) {
+		d.journal.keepUnreplayed(tp, writes)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
 	topicID, err := readPartitionMetadata(d.fs, path.Join(d.file(name), partitionMetadataFile))
 	if err != nil {
 		return err
@@ -103,6 +112,25 @@ func (d *Dir) replayLog(name string, writes []journal.Write) error {
 	return nil
 }
 
+// keepUnreplayed keeps the writes of a log that was either deleted or moved to another log directory by an operator.
+func (j *dirJournal) keepUnreplayed(tp topicPartition, writes []journal.Write) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.unreplayed == nil {
+		j.unreplayed = make(map[topicPartition][]journal.Write)
+	}
+	j.unreplayed[tp] = writes
+}
+
+// takeUnreplayed returns and forgets what keepUnreplayed has kept.
+func (j *dirJournal) takeUnreplayed() map[topicPartition][]journal.Write {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	unreplayed := j.unreplayed
+	j.unreplayed = nil
+	return unreplayed
+}
+
 // forgetFingerprint makes Open load a log, even if its files matched the manifest at startup.
 func (d *Dir) forgetFingerprint(tp topicPartition) {
 	d.mu.Lock()
@@ -115,7 +143,7 @@ func (d *Dir) forgetFingerprint(tp topicPartition) {
 func (d *Dir) replaySegment(name string, writes []journal.Write) error {
 	f, err := d.fs.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // deleted by retention, or with its log
+		return nil // deleted by retention
 	}
 	if err != nil {
 		return err
@@ -131,10 +159,20 @@ func (d *Dir) replaySegment(name string, writes []journal.Write) error {
 				"segment", name, "size", size, "position", w.Position)
 			break
 		}
-		if _, err := f.WriteAt(w.Data, w.Position); err != nil {
+		if err := writeIfDifferent(f, w); err != nil {
 			return err
 		}
 		size = max(size, w.Position+int64(len(w.Data)))
 	}
 	return syncFile(f)
+}
+
+// writeIfDifferent avoids overwriting what has survived, which needs free space on a copy-on-write file system.
+func writeIfDifferent(f vfs.File, w journal.Write) error {
+	current := make([]byte, len(w.Data))
+	if _, err := f.ReadAt(current, w.Position); err == nil && bytes.Equal(current, w.Data) {
+		return nil
+	}
+	_, err := f.WriteAt(w.Data, w.Position)
+	return err
 }

@@ -152,7 +152,7 @@ func TestNoJournalWithoutNeedOrFormat(t *testing.T) {
 		l := f.log(0)
 		for _, v := range []string{"a", "b"} {
 			f.append(l, 1, v)
-			must(t, l.syncTo(l.Offsets().LogEnd))
+			must(t, l.Flush())
 		}
 		if files := f.journalFiles(); len(files) > 0 {
 			t.Errorf("%s: found %v", name, files)
@@ -254,6 +254,89 @@ func TestStrayKeepsJournaledRecords(t *testing.T) {
 	must(t, f.dir.CloseAsStray(l))
 	if point := l.flusher.recoveryPoint.Load(); point != 2 {
 		t.Errorf("the stray is flushed up to offset %d, want 2", point)
+	}
+}
+
+func TestReplaySurvivesPowerLoss(t *testing.T) {
+	f := newJournalFixture(t)
+	l := f.log(0)
+	f.append(l, 1, "a", "b", "truncated")
+	must(t, l.TruncateTo(2))
+	f.append(l, 1, "c", "d")
+	for seed := range uint64(5) {
+		replaying := &journalFixture{t: t, clk: f.clk, cfg: f.cfg}
+		replaying.mem = f.mem.CrashClone(rand.New(rand.NewPCG(seed, 0)))
+		replaying.inject = func(op vfs.Op) error {
+			if op.Mutates() {
+				replaying.afterPowerLoss(0, "a", "b", "c", "d")
+			}
+			return nil
+		}
+		must(t, replaying.open(replaying.mem))
+		replaying.inject = nil
+		replaying.afterPowerLoss(0, "a", "b", "c", "d")
+	}
+}
+
+func TestMovedLogIsReplayed(t *testing.T) {
+	f := newJournalFixture(t)
+	f.append(f.log(0), 1, "a", "b")
+	must(t, f.dir.Checkpoint())
+	for seed := range uint64(20) {
+		mem := f.mem.CrashClone(rand.New(rand.NewPCG(seed, 0)))
+		must(t, mem.MkdirAll("/other/t-0"))
+		for _, e := range sure(mem.ReadDir("/data/t-0")) {
+			contents := sure(vfs.ReadFile(mem, "/data/t-0/"+e.Name, 1<<20))
+			must(t, vfs.ReplaceFile(mem, "/other/t-0/"+e.Name, contents))
+		}
+		must(t, mem.RemoveAll("/data/t-0"))
+		from := sure(OpenDir(mem, "/data", DirOptions{Manual: true, NodeID: 1}))
+		to := sure(OpenDir(mem, "/other", DirOptions{Manual: true, NodeID: 1}))
+		AdoptMoved([]*Dir{to, from})
+		if got := values(t, sure(to.OpenWhole("t", 0, testTopicID, f.cfg)), 0); len(got) != 2 {
+			t.Fatalf("after power loss %d, the moved log has %q", seed, got)
+		}
+		must(t, errors.Join(from.Close(), to.Close()))
+	}
+}
+
+func TestOnlyOrdinaryLogsUseJournal(t *testing.T) {
+	f := newJournalFixture(t)
+	must(t, f.mem.MkdirAll("/elsewhere"))
+	must(t, f.mem.Symlink("/elsewhere", "/data/t-0"))
+	f.append(f.log(0), 1, "a", "b")
+
+	suspended := f.log(1)
+	s := suspended.segments.active()
+	must(t, s.rename(func(old string) (string, error) {
+		return old + swapSuffix, errOf(f.dir.renameIfExists(old, old+swapSuffix))
+	}))
+	f.append(suspended, 1, "a", "b")
+	if files := f.journalFiles(); len(files) > 0 {
+		t.Errorf("found %v", files)
+	}
+}
+
+func TestCheckpointIsSpreadOut(t *testing.T) {
+	f := newJournalFixture(t)
+	var logs []*Log
+	for p := range int32(3) {
+		logs = append(logs, f.log(p))
+		f.append(logs[p], 1, "a", "b")
+	}
+	f.clk.ms += f.dir.journal.limits.checkpointMs
+	for step := range logs {
+		f.dir.RunJobs()
+		for p, l := range logs {
+			if flushed := l.flusher.isDurableInFiles(2); flushed != (p <= step) {
+				t.Errorf("after step %d, partition %d is flushed: %t", step, p, flushed)
+			}
+		}
+		f.afterPowerLoss(2, "a", "b")
+		f.clk.ms += f.dir.journal.limits.checkpointMs / 2 / 3
+	}
+	if files := f.journalFiles(); len(files) > 0 {
+		t.Errorf("%v remains", files)
 	}
 }
 

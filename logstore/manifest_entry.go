@@ -150,7 +150,7 @@ func (l *Log) SaveStart() error {
 	// Flush first if an unsynced truncation caps the offset that can be saved, or if the log was never flushed and a
 	// power loss could still lose its directory or topic ID.
 	if l.flusher.truncation.pendingBelow(start) || l.flusher.recoveryPoint.Load() == 0 {
-		if err := l.FlushTo(start); err != nil {
+		if err := l.flushFilesTo(start); err != nil {
 			return err
 		}
 	}

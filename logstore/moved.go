@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"blumfeld/logstore/internal/journal"
 	"blumfeld/logstore/internal/manifest"
 )
 
@@ -12,14 +13,15 @@ import (
 // its entry, a log would lose its start offset, high watermark, cleaner offset and lineage, and missing segments would
 // go undetected. It must be called before any log is opened. A directory that cannot be read goes offline.
 func AdoptMoved(dirs []*Dir) {
-	if len(dirs) < 2 {
-		return
-	}
 	for _, from := range dirs {
+		unreplayed := from.journal.takeUnreplayed()
+		if len(dirs) < 2 {
+			return
+		}
 		orphans := from.orphans()
 		for _, to := range dirs {
 			if to != from && len(orphans) > 0 {
-				to.adopt(from, orphans)
+				to.adopt(from, orphans, unreplayed)
 			}
 		}
 	}
@@ -57,9 +59,9 @@ func (d *Dir) futureSet() map[topicPartition]bool {
 	return set
 }
 
-// adopt takes over the manifest entries of the orphans that are now in d. It saves them in d before removing them from
-// the source.
-func (d *Dir) adopt(from *Dir, orphans []topicPartition) {
+// adopt takes over the manifest entries of the orphans that are now in d, and replays their writes from the source's
+// journal. It saves the entries in d before removing them from the source.
+func (d *Dir) adopt(from *Dir, orphans []topicPartition, unreplayed map[topicPartition][]journal.Write) {
 	var moved []topicPartition
 	futures := d.futureSet()
 	if d.Offline() != nil {
@@ -75,6 +77,15 @@ func (d *Dir) adopt(from *Dir, orphans []topicPartition) {
 		if !hasOwnEntry && describes(from.entry(tp), subdir) {
 			d.copyEntry(from, tp)
 			moved = append(moved, tp)
+		}
+	}
+	for _, tp := range moved {
+		if len(unreplayed[tp]) == 0 {
+			continue
+		}
+		if err := d.replayLog(tp.name(), unreplayed[tp]); err != nil {
+			d.fail(err)
+			return
 		}
 	}
 	if len(moved) == 0 {

@@ -20,9 +20,6 @@ type logIdentity struct {
 // file returns the path of a file in the partition directory.
 func (id *logIdentity) file(name string) string { return path.Join(id.path, name) }
 
-// isFuture reports whether the log is being moved into this log directory; see future.go.
-func (id *logIdentity) isFuture() bool { return id.path != id.dir.file(id.tp.name()) }
-
 // syncDir syncs the partition directory.
 func (id *logIdentity) syncDir() error { return id.dir.syncDir(id.path) }
 

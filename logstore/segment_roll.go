@@ -149,7 +149,7 @@ func (l *Log) roll(base, now int64) (*segment, error) {
 	}
 	list := append(segments[:len(segments):len(segments)], seg)
 	l.segments.set(list)
-	l.dir.schedule(func() { _ = l.FlushTo(base) })
+	l.dir.schedule(func() { _ = l.flushFilesTo(base) })
 	return seg, nil
 }
 

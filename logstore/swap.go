@@ -47,7 +47,7 @@ func (l *Log) withSwaps(run func() error) error {
 		}
 		// Compaction removes aborted records based on markers that may be far above the compacted range. Flush the
 		// whole log, so that a crash cannot lose those markers and recovery starts from a snapshot above the range.
-		if err := l.Flush(); err != nil {
+		if err := l.flushFilesTo(l.offsets.end.Load()); err != nil {
 			return err
 		}
 		if err := l.dir.save(l); err != nil {

@@ -9,11 +9,12 @@ const maxParallelFlushes = 32
 type SyncRequest struct {
 	Log *Log
 	End int64
-	Err error // set by SyncAll, as by Log.FlushTo
+	Err error // set by SyncAll
 }
 
-// SyncAll is like calling FlushTo for each request, but takes about as long for many logs as for one. It uses the
-// journal where possible, and then leaves the recovery points unchanged. The caller must not hold locks.
+// SyncAll makes previously appended records durable. Logs that can use the journal share one sync, as do concurrent
+// callers. SyncAll waits for the disk, so the caller must not hold locks. After an error it is unknown which records
+// of that log are durable. A failed sync takes the log directory offline and is never retried.
 func SyncAll(requests []SyncRequest) {
 	journals := groupByJournal(requests)
 	inParallel(len(journals), len(journals), func(i int) {
@@ -32,7 +33,7 @@ func SyncAll(requests []SyncRequest) {
 			rest = append(rest, r)
 		}
 	}
-	inParallel(len(rest), maxParallelFlushes, func(i int) { rest[i].Err = rest[i].Log.FlushTo(rest[i].End) })
+	inParallel(len(rest), maxParallelFlushes, func(i int) { rest[i].Err = rest[i].Log.flushFilesTo(rest[i].End) })
 }
 
 // groupByJournal returns the logs that a journal can make durable, grouped by log directory. It takes a reference to
@@ -55,11 +56,4 @@ func groupByJournal(requests []SyncRequest) (groups [][]*Log) {
 		groups[i] = append(groups[i], l)
 	}
 	return groups
-}
-
-// syncTo is SyncAll for one log.
-func (l *Log) syncTo(end int64) error {
-	requests := []SyncRequest{{Log: l, End: end}}
-	SyncAll(requests)
-	return requests[0].Err
 }

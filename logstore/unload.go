@@ -105,9 +105,10 @@ func (l *Log) acquireIfIdle() bool {
 func (l *Log) canUnload() bool {
 	active := l.segments.active()
 	_, end := active.extent()
+	isFuture := l.path != l.dir.file(l.tp.name())
 	hasGap := end != l.offsets.end.Load() || l.flusher.hasUnsavedGap()
 	_, hasUnverifiedEpochs := l.Unproven()
-	if l.topicID == [16]byte{} || l.isFuture() || hasGap || hasUnverifiedEpochs {
+	if l.topicID == [16]byte{} || isFuture || hasGap || hasUnverifiedEpochs {
 		return false
 	}
 	if l.compaction.uncleanable.Load() || l.offsets.hasUnstableTxns() {

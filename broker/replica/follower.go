@@ -192,5 +192,5 @@ func (l followerLog) StartWith(start int64, producers []byte) error {
 	if err := l.SetProducers(producers); err != nil {
 		return err
 	}
-	return l.Flush()
+	return l.Persist()
 }
