@@ -127,8 +127,8 @@ var allowed = map[string][]string{
 	"schema/protobuf":          {"schema/codec", "schema/internal/spelling"},
 	"broker/console/schema":    {"schema", "schema/registry"},
 
-	"broker/console/internals": {"broker/share", "broker/share/state"}, // state has the format of __share_group_state
-	"admin/jsonl":              {"internal/lib/escape"},                // the commands and the console write records in one form
+	"broker/console/internals": {"broker/share", "broker/share/state", "internal/queue"}, // state has the format of __share_group_state
+	"admin/jsonl":              {"internal/lib/escape"},                                  // the commands and the console write records in one form
 
 	// admin owns what the console and the commands ask of a cluster. It is a Kafka client, so it knows no part of the broker.
 	"admin": {"admin/placement", "internal/kafka/listoffsets", "internal/kafka/rpc", "internal/lib/units", "protocol", "security/acl"},
