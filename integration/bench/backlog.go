@@ -42,7 +42,7 @@ func consumeCached(ctx context.Context, l load, b *broker) (_ []measured, err er
 	}
 	defer cl.Close()
 	records := fewPartitions * batches * fillRecords
-	c, err := b.costOf(func() error {
+	list, fromDisk, err := measureRead(b, records*recordBytes, func() error {
 		for got := 0; got < records; {
 			fetches := cl.PollFetches(ctx)
 			if err := fetches.Err(); err != nil {
@@ -52,7 +52,10 @@ func consumeCached(ctx context.Context, l load, b *broker) (_ []measured, err er
 		}
 		return nil
 	})
-	return []measured{c.speedOf(records * recordBytes), c.cpuOf(records * recordBytes)}, err
+	if fromDisk > strayShare {
+		list = append(list, uncached.is(0))
+	}
+	return list, err
 }
 
 func consumeFromDisk(ctx context.Context, l load, b *broker) (_ []measured, err error) {
@@ -64,21 +67,30 @@ func consumeFromDisk(ctx context.Context, l load, b *broker) (_ []measured, err 
 	if err := evict(b.dir); err != nil {
 		return nil, err
 	}
-	before, err := diskReadsOf(b.pid)
-	if err != nil {
-		return nil, err
-	}
-	c, err := b.costOf(func() error { return readBatches(ctx, b.tlsAddr, topic, batches) })
-	if err != nil {
-		return nil, err
-	}
-	after, err := diskReadsOf(b.pid)
-	bytes := batches * fillRecords * recordBytes
-	list := []measured{c.speedOf(bytes), c.cpuOf(bytes)}
-	if after-before < int64(bytes)/10*9 {
+	list, fromDisk, err := measureRead(b, batches*fillRecords*recordBytes, func() error {
+		return readBatches(ctx, b.tlsAddr, topic, batches)
+	})
+	if fromDisk < 1-strayShare {
 		list = append(list, cached.is(0))
 	}
 	return list, err
+}
+
+// strayShare is how much of a backlog may come from the wrong place before the run is flagged.
+const strayShare = 0.1
+
+// measureRead also returns the share of the bytes that the broker read from the disk.
+func measureRead(b *broker, bytes int, read func() error) (_ []measured, fromDisk float64, _ error) {
+	before, err := diskReadsOf(b.pid)
+	if err != nil {
+		return nil, 0, err
+	}
+	c, err := b.costOf(read)
+	if err != nil {
+		return nil, 0, err
+	}
+	after, err := diskReadsOf(b.pid)
+	return []measured{c.speedOf(bytes), c.cpuOf(bytes)}, float64(after-before) / float64(bytes), err
 }
 
 // readBatches reads the first partition like a consumer with default limits: one fetch of 1 MiB is in flight. It does

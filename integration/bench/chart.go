@@ -13,7 +13,7 @@ const chartTitle = "p99 produce latency by offered load"
 // The layout of the chart, in pixels.
 const (
 	chartWidth, chartHeight = 820, 500
-	plotLeft, plotRight     = 84, 790
+	plotLeft, plotRight     = 98, 790
 	plotTop, plotBottom     = 104, 420
 )
 
@@ -68,7 +68,7 @@ func (r results) chart() string {
 		{blumfeld, "ours", false}, {blumfeld, "ours synced", true}, {other, "theirs", false}, {other, "theirs synced", true},
 	} {
 		fmt.Fprintf(&b, `<g class="%s">`+"\n", c.class)
-		c.writeLegend(&b, float64(plotLeft+165*i))
+		c.writeLegend(&b, []float64{plotLeft, 236, 434, 596}[i])
 		r.writeCurve(&b, c, 4*float64(i)-6)
 		b.WriteString("</g>\n")
 	}

@@ -32,6 +32,7 @@ var (
 	// The figures below are only present or absent.
 	overloaded = figure{name: "overloaded"}
 	cached     = figure{name: "partly cached"}
+	uncached   = figure{name: "partly read from the disk"}
 	failure    = figure{name: "failed"}
 )
 

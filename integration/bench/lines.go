@@ -72,7 +72,7 @@ func (r results) caveats(x row, broker string) (list []string) {
 	if share, _ := meanAndVariance(metric{}.values(runsWith(compiling))); share > warmShare {
 		list = append(list, fmt.Sprintf("%s %s (JIT used %.0f%% of a CPU)", name, notWarm, 100*share))
 	}
-	for _, f := range []figure{overloaded, cached} {
+	for _, f := range []figure{overloaded, cached, uncached} {
 		if n := len(runsWith(f)); n > 0 {
 			list = append(list, fmt.Sprintf("%s %s in %d of %d runs", name, f.name, n, len(runsWith(x.metrics[0].figure))))
 		}
