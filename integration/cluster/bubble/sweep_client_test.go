@@ -206,7 +206,7 @@ func (s *sweep) readFrom(leader *kgo.Broker, start int64) (records []sweepRecord
 			return records, nil
 		}
 		if next == offset {
-			if len(s.node) == 1 && p.HighWatermark < s.logEnd && !s.flushes { // elsewhere it can lag
+			if len(s.node) == 1 && p.HighWatermark < s.logEnd && !s.syncsWrites() { // elsewhere it can lag
 				s.T.Fatalf("wrong data: the log ends at offset %d, want %d", p.HighWatermark, s.logEnd)
 			}
 			return nil, fmt.Errorf("the records end at offset %d, want %d", next, s.logEnd)

@@ -245,9 +245,12 @@ func (s *sweep) restart(end func(int)) {
 	s.Start(0)
 }
 
+// syncsWrites reports whether the first node flushes records before the high watermark passes them.
+func (s *sweep) syncsWrites() bool { return s.flushes || s.durable }
+
 // crash cuts the power if all acknowledged records are flushed, and otherwise kills the node.
 func (s *sweep) crash(i int) {
-	if !s.flushes && !s.durable {
+	if !s.syncsWrites() {
 		s.Kill(i)
 		return
 	}
