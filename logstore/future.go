@@ -261,6 +261,8 @@ func (l *Log) ReplaceCurrent(other *Log) error {
 		return l.handleError("replace the current log", err)
 	}
 	l.dir.namesChanged()
+	// Until the next flush syncs the rename, a power loss reverts to other, so only its records are durable.
+	l.flusher.lowerRecoveryPoint(other.flusher.durableEnd())
 	l.path = subdir
 	for _, s := range l.segments.all() {
 		s.mu.Lock()
