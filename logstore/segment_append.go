@@ -114,8 +114,13 @@ func preallocation(pos, n, allocated int64, cfg *Config) int64 {
 		return allocated
 	}
 	step := min(end, maxStep)
-	target := min(end+step, int64(cfg.SegmentBytes))
-	return max(end, target)
+	// A full segment ends up to one batch below segment.bytes. Blocks allocated beyond that would have to be freed by
+	// the roll, while it blocks appends, and freeing them can wait for the disk.
+	target := min(end+step, int64(cfg.SegmentBytes)-int64(cfg.MaxMessageBytes))
+	if target <= end {
+		return allocated
+	}
+	return target
 }
 
 // addToIndexes updates timestamps and indexes for a batch at pos. It runs before size and endOffset are updated, and

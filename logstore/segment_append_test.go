@@ -18,3 +18,21 @@ func TestPreallocationFitsAClaim(t *testing.T) {
 		}
 	}
 }
+
+// A roll blocks appends, so it must not have to free blocks.
+func TestFullSegmentHasNoPreallocatedBlocksLeft(t *testing.T) {
+	cfg := Config{SegmentBytes: 128 << 20, MaxMessageBytes: 1<<20 + 12}
+	for _, n := range []int64{1000, 100_000, 999_999, int64(cfg.MaxMessageBytes)} {
+		var size, allocated, preallocations int64
+		for ; size+n <= int64(cfg.SegmentBytes); size += n {
+			if want := preallocation(size, n, allocated, &cfg); want > allocated {
+				allocated = want
+				preallocations++
+			}
+			allocated = max(allocated, size+n)
+		}
+		if allocated > size || preallocations == 0 || preallocations > 20 {
+			t.Errorf("batches of %d bytes: %d preallocations, and %d bytes left", n, preallocations, allocated-size)
+		}
+	}
+}
