@@ -45,20 +45,19 @@ func open(name string, flags int) (*osFile, error) {
 }
 
 // Open implements FS.
-func (OS) Open(name string) (File, error) {
-	f, err := open(name, unix.O_RDWR)
+func (OS) Open(name string) (File, error) { return openFile(name, unix.O_RDWR) }
+
+// Create implements FS.
+func (OS) Create(name string) (File, error) { return openFile(name, unix.O_RDWR|unix.O_CREAT) }
+
+// openFile opens a regular file. Its readahead is widened for all readers, whether they use ReadAt or Map. The kernel
+// reads ahead only once it has detected sequential reads.
+func openFile(name string, flags int) (File, error) {
+	f, err := open(name, flags)
 	if err != nil {
 		return nil, err // not f, which would be a non-nil interface with a nil pointer
 	}
-	return f, nil
-}
-
-// Create implements FS.
-func (OS) Create(name string) (File, error) {
-	f, err := open(name, unix.O_RDWR|unix.O_CREAT)
-	if err != nil {
-		return nil, err
-	}
+	widenReadAhead(f.fd)
 	return f, nil
 }
 
@@ -243,7 +242,6 @@ func (f *osFile) Map(n int64) (Mapping, error) {
 	if err != nil {
 		return nil, f.pathError("mmap", err)
 	}
-	widenReadAhead(f.fd) // mappings are only used for large reads
 	return &osMapping{p: p}, nil
 }
 
