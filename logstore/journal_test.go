@@ -199,6 +199,7 @@ func (f *journalFixture) appendDuringFlush(l *Log) func(vfs.Op) error {
 
 func TestReplayRestoresNothingThatWasRemoved(t *testing.T) {
 	const first = "the first batch, which is flushed"
+	const longest = first + ", and more, so that the compacted segment overlaps the journal's writes"
 	for name, c := range map[string]struct {
 		change func(f *journalFixture, l *Log)
 		want   []string
@@ -227,14 +228,15 @@ func TestReplayRestoresNothingThatWasRemoved(t *testing.T) {
 		"compaction, and a lost manifest": {func(f *journalFixture, l *Log) {
 			f.cfg.Compact, f.cfg.MinCleanableRatio = true, 0
 			l.SetConfig(f.cfg)
+			f.append(l, 1, longest)
 			sure(l.Roll(f.clk.ms))
-			l.SetHighWatermark(4)
+			l.SetHighWatermark(5)
 			sure(NewCleaner(l.logger()).Clean(t.Context(), l, CleanerConfig{
 				DedupeBufferBytes: 1 << 10, LoadFactor: 1, IOBufferBytes: 1 << 10, MaxBytesPerSecond: math.MaxFloat64,
 			}))
 			must(t, errors.Join(f.mem.Remove("/data/"+manifestFile), f.mem.SyncDir("/data")))
 			must(t, errors.Join(f.mem.RemoveAll("/data/recovery-point-offset-checkpoint"), f.mem.SyncDir("/data")))
-		}, []string{"old 3"}},
+		}, []string{longest}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newJournalFixture(t)

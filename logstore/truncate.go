@@ -273,7 +273,8 @@ func (l *Log) beforeTruncation(offset int64) error {
 	recoveryPoint := l.flusher.recoveryPoint.Load()
 	cleaned := l.compaction.cleanedTo.Load()
 	committed := l.offsets.highWatermark.Load()
-	if recoveryPoint <= offset && cleaned <= offset && l.dir.entry(l.tp).HighWatermark <= offset {
+	saved := l.dir.entry(l.tp) // after ReplaceCurrent, its recovery point can be the higher one
+	if max(recoveryPoint, cleaned, saved.Flushed, saved.HighWatermark) <= offset {
 		return nil
 	}
 
