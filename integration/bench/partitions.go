@@ -15,7 +15,7 @@ var (
 
 // partitionsRow has no Kafka side, because Kafka needs minutes for each run.
 func partitionsRow() row {
-	return row{name: "50,000 partitions, one record in each", setup: onProgram, noKafka: true, overhead: 25 * time.Second,
+	return row{name: "50,000 partitions, one record in each", setup: onProgram, noKafka: true, overhead: time.Minute,
 		metrics: metrics(recoveryTime, restartTime, resident, anonymous), run: onNewBroker(restartWith(50_000))}
 }
 

@@ -38,7 +38,7 @@ func setups() []setup {
 		{kind: onOneBroker, name: "one broker", ours: blumfeldWithTLS, kafka: kafkaWithTLS,
 			startUp: 9 * time.Second, warmUp: 110 * time.Second},
 		{kind: onCluster, name: "three brokers", ours: blumfeldCluster, kafka: kafkaCluster,
-			startUp: 18 * time.Second, warmUp: 168 * time.Second},
+			startUp: 18 * time.Second, warmUp: 162 * time.Second},
 		{kind: onProgram, name: "Blumfeld alone", ours: onlyProgram},
 		{kind: onSpring, name: "Spring", ours: onlyProgram, kafka: embeddedKafka, install: installSpring,
 			startUp: 6 * time.Second},

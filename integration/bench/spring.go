@@ -19,7 +19,9 @@ func springRow() row {
 // installSpring builds our jars, and the tests for the Spring Boot version that compat/spring/measure uses.
 func installSpring(ctx context.Context) error {
 	const script = `source compat/report.sh && compat/spring/install "$(listed compat/spring/boots | sed -n 1p)"`
-	if out, err := exec.CommandContext(ctx, "bash", "-c", script).CombinedOutput(); err != nil {
+	cmd := exec.CommandContext(ctx, "bash", "-c", script)
+	cmd.WaitDelay = 5 * time.Second // after a cancellation, Maven or the compiler can keep the output open
+	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w\n%s", err, out)
 	}
 	return nil
