@@ -76,12 +76,15 @@ func (j *dirJournal) scheduleCheckpoint(delayMs int64, file *journalFile) {
 }
 
 func (j *dirJournal) beginCheckpoint(file *journalFile) {
-	// If the load has grown, the previous checkpoint is still running. Its schedule no longer matters.
-	for j.running != nil {
+	// If the load has grown, the previous checkpoint is still running. Complete it without its pauses.
+	if j.running != nil {
+		again := func() { j.scheduleCheckpoint(0, file) }
 		if err := j.advanceCheckpoint(j.running); err != nil {
-			j.retry(err, func() { j.scheduleCheckpoint(0, file) })
+			j.retry(err, again)
 			return
 		}
+		again()
+		return
 	}
 
 	logs := j.seal(file)
@@ -103,7 +106,8 @@ func (j *dirJournal) continueCheckpoint(c *journalCheckpoint) {
 		return
 	}
 	if j.running == c {
-		j.dir.worker.add(min(c.next.Sub(j.dir.opts.Now()), c.interval), again)
+		delay := min(c.next.Sub(j.dir.opts.Now()), c.interval)
+		j.dir.worker.add(max(delay, 0), again) // a late step must not overtake the worker's other jobs
 	}
 }
 

@@ -18,7 +18,8 @@ import (
 const maxJournalFileBytes = 256 << 20
 
 // replayJournal copies the journal's writes into the segment files, syncs those, and removes the journal. It runs after
-// the catalog is loaded and before any log is open. It can be interrupted at any point and repeated.
+// the catalog is loaded and before any log is open. It can be interrupted at any point and repeated, except for
+// logs that an operator has moved, which AdoptMoved replays from memory.
 func (d *Dir) replayJournal(entries []vfs.Entry) error {
 	var salts []journal.Salt
 	for _, e := range entries {
@@ -66,7 +67,7 @@ func (d *Dir) readJournal(salts []journal.Salt) (journal.Contents, error) {
 	contents, err := journal.Read(files)
 	if err != nil {
 		return contents, fmt.Errorf("%w; to start without the records that only the journal has, "+
-			"move the journal-* files out of the directory", err)
+			"move the journal-* files and any broker.durable file out of the directory", err)
 	}
 	return contents, nil
 }

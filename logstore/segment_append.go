@@ -116,7 +116,8 @@ func preallocation(pos, n, allocated int64, cfg *Config) int64 {
 	step := min(end, maxStep)
 	// A full segment ends up to one batch below segment.bytes. Blocks allocated beyond that would have to be freed by
 	// the roll, while it blocks appends, and freeing them can wait for the disk.
-	target := min(end+step, int64(cfg.SegmentBytes)-int64(cfg.MaxMessageBytes))
+	lastBatch := min(int64(cfg.MaxMessageBytes), maxStep)
+	target := min(end+step, int64(cfg.SegmentBytes)-lastBatch)
 	if target <= end {
 		return allocated
 	}
