@@ -8,7 +8,7 @@ import (
 var producerStall = figure{"Java producer stall", "ms", lowerIsBetter}
 
 func failoverRow() row {
-	return row{name: "one of three brokers is killed", setup: onCluster, kills: true, anyJVM: true,
+	return row{name: "one of three brokers is killed (default timeouts)", setup: onCluster, kills: true, anyJVM: true,
 		pairs: 1, overhead: 11 * time.Second, metrics: metrics(producerStall), headlines: metrics(producerStall),
 		run: killUnderWrites}
 }

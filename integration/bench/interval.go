@@ -48,6 +48,8 @@ const (
 
 	// tieFactor is the smallest difference that matters, in either direction.
 	tieFactor = 1.1
+	// tieIntervalFactor bounds the interval of a tie. A wider one is no evidence that the brokers are alike.
+	tieIntervalFactor = 1.5
 )
 
 // verdict names a winner only if the whole interval lies beyond a tie.
@@ -61,11 +63,13 @@ func (i interval) verdict(better direction) string {
 		return above
 	case i.high < 1/tieFactor:
 		return below
-	case i.mean < tieFactor && i.mean > 1/tieFactor:
+	case isWithin(i.mean, tieFactor) && isWithin(i.low, tieIntervalFactor) && isWithin(i.high, tieIntervalFactor):
 		return tie
 	}
 	return inconclusive
 }
+
+func isWithin(ratio, factor float64) bool { return ratio < factor && ratio > 1/factor }
 
 // studentT returns the quantile 0.995 for at least 2 degrees of freedom. The formula beyond the table is too large by
 // at most 0.2%.

@@ -61,6 +61,7 @@ func TestRealDifferences(t *testing.T) {
 		{0.6, simulatedNoise{0.04, 0.04}, ahead},
 		{1 / 0.6, simulatedNoise{0.04, 0.04}, behind},
 		{0.2, simulatedNoise{0.1, 0.3}, ahead},
+		{1, simulatedNoise{0.3, 0.3}, inconclusive},
 		{0.7, simulatedNoise{0.1, 0.3}, inconclusive},
 	} {
 		if got := verdictsOf(c.ratio, 2, c.noise); got[c.want] < 0.85 {

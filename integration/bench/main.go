@@ -56,7 +56,7 @@ func parseFlags() (o options) {
 	flag.StringVar(&o.readme, "readme", "", "publish the headlines between the markers of this file")
 	flag.StringVar(&o.out, "out", "",
 		"write the pages, the samples and the chart into this directory, without publishing them")
-	flag.DurationVar(&o.within, "within", time.Hour, "time limit for the whole run")
+	flag.DurationVar(&o.within, "within", 90*time.Minute, "time limit for the whole run")
 	flag.StringVar(&o.kafka, "kafka", "compat/kafka/kafka", "the script that starts Apache Kafka and its tools")
 
 	flag.StringVar(&o.binary, "binary", "", "measure this build of Blumfeld instead of building one")

@@ -143,8 +143,8 @@ func (p *producer) transact(ctx context.Context, write func() error) error {
 // pace writes at a fixed rate in MB/s, whatever the broker does (open loop). It returns the time from when each record
 // was due until its acknowledgement, except for the records of the lead-in.
 //
-// keptUp is false if the producer ends more than 5% behind its schedule. It gives up after overloadGrace. Each unsent
-// record then counts with the time that it has waited, so the latencies are lower bounds.
+// keptUp is false if the last acknowledgement is more than 10% behind the schedule. The producer gives up after
+// overloadGrace. Each unsent record then counts with the time that it has waited, so the latencies are lower bounds.
 func (p *producer) pace(
 	ctx context.Context, rate float64, leadIn, period time.Duration,
 ) (_ histogram, keptUp bool, _ error) {
@@ -172,10 +172,10 @@ func (p *producer) pace(
 		})
 		due = due.Add(gap)
 	}
-	keptUp = time.Since(end) < period/20
 	if err := p.flush(ctx); err != nil {
 		return nil, false, err
 	}
+	keptUp = time.Since(end) < period/10 // after the flush, because the client can buffer many seconds of a light load
 	for ; due.Before(end); due = due.Add(gap) {
 		if !due.Before(from) {
 			p.noteLatency(due)

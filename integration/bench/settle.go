@@ -11,20 +11,22 @@ import (
 func settle(ctx context.Context, brokers map[string]*broker) {
 	const (
 		window                     = 150 * time.Millisecond
+		quietWindows               = 2 // in a row, because a deletion begins after a delay
 		cpuLimit, deletionLimit    = 1500 * time.Millisecond, 15 * time.Second
 		idlePerNode, idleFreeBytes = window / 5, 8 * megabyte
 	)
 	defer syncAll()
 	idle := idlePerNode * time.Duration(max(1, len(brokers[blumfeld].nodes)))
-	for began := time.Now(); ; {
+	for began, quiet := time.Now(), 0; quiet < quietWindows; {
 		cpu, free := totalCPU(brokers), freeBytes(os.TempDir())
 		if sleep(ctx, window) != nil {
 			return
 		}
 		busy := totalCPU(brokers)-cpu > idle && time.Since(began) < cpuLimit
 		deleting := freeBytes(os.TempDir())-free > idleFreeBytes && time.Since(began) < deletionLimit
-		if !busy && !deleting {
-			return
+		quiet++
+		if busy || deleting {
+			quiet = 0
 		}
 	}
 }

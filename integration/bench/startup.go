@@ -13,7 +13,7 @@ import (
 )
 
 // idleAge is how long a broker has run before its idle costs are measured.
-const idleAge = 6 * time.Second
+const idleAge = 20 * time.Second
 
 func startUpRow() row {
 	return row{name: "startup", setup: onIdleBroker, anyJVM: true, pairs: 2, overhead: 3500 * time.Millisecond,

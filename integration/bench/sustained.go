@@ -14,6 +14,8 @@ const (
 	fewPartitions, manyPartitions = 12, 100
 
 	sustainedPeriod = 30 * time.Second
+	// checkpointedPeriod is long enough that a synced run at lightLoad includes a checkpoint of the journal.
+	checkpointedPeriod = 15 * time.Second
 	// leadIn precedes the measurement in an open-loop run, so that queues and batches have their steady sizes.
 	leadIn = 500 * time.Millisecond
 	// lightLoad is in MB/s.
@@ -84,7 +86,7 @@ func durableRows() (list []row) {
 		{fewPartitions, false}, {fewPartitions, true}, {manyPartitions, false}, {manyPartitions, true},
 	} {
 		x := replicatedLatencyRow(lightLoad, s)
-		x.pairs, x.warmsUp = 2, true
+		x.period, x.warmsUp = checkpointedPeriod, true
 		if s.partitions == manyPartitions {
 			x.headlines = x.metrics
 		}

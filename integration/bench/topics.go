@@ -19,8 +19,12 @@ const (
 	neededBytes int64 = 20 << 30
 )
 
-// loadSettings apply to both brokers under load. By default they would enforce retention only every five minutes.
-var loadSettings = []string{deletionDelay, "log.retention.check.interval.ms=2000"}
+// loadSettings apply to both brokers under load. By default they would enforce retention only every five minutes, and
+// Kafka's small socket buffers would put it at a disadvantage.
+var loadSettings = []string{
+	deletionDelay, "log.retention.check.interval.ms=2000",
+	"socket.send.buffer.bytes=-1", "socket.receive.buffer.bytes=-1", "replica.socket.receive.buffer.bytes=-1",
+}
 
 // topicShape describes the topic of a row.
 type topicShape struct {

@@ -19,15 +19,15 @@ const (
 	warmUpPeriod = 4 * time.Second
 )
 
-// warmUp exercises Kafka until it is warm or the time is over. It gets the time that is left until the first row is
-// due, within half of its planned time either way. That keeps the whole run on schedule.
+// warmUp exercises Kafka until it is warm or the time is over. It gets its planned time, and up to half as much
+// again if the run is ahead of schedule.
 func (r *runner) warmUp(ctx context.Context, s stage, kafka *broker, left time.Duration) {
 	list := slices.DeleteFunc(slices.Clone(s.rows), func(x row) bool { return !x.warmsUp })
 	if len(list) == 0 {
 		return
 	}
 	planned := r.warmUpOf(s.setup)
-	limit := min(max(left, planned/2), planned*3/2)
+	limit := min(max(left, planned), planned*3/2)
 	began := time.Now()
 	r.rotate(ctx, []row{r.primer}, kafka, began.Add(limit/2))
 	cold := r.rotate(ctx, list, kafka, began.Add(limit))
