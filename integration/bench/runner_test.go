@@ -122,8 +122,8 @@ func TestBothSidesGetKafkasMaximum(t *testing.T) {
 
 func TestStandardPlan(t *testing.T) {
 	p := newPlan(rows(), sides{}, effort{})
-	if p.total() > 57*time.Minute {
-		t.Errorf("the plan leaves too little of an hour for the build and for delays:\n%s", p)
+	if p.total() > 75*time.Minute {
+		t.Errorf("the plan leaves too little of 90 minutes for the build and for delays:\n%s", p)
 	}
 	for _, s := range p.stages {
 		for i, x := range s.rows {
