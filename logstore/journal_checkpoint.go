@@ -11,9 +11,9 @@ import (
 // A journal checkpoint bounds the journal's size and age. It seals the active file, so that new frames go to another
 // one, flushes the logs that the sealed file holds, and then reuses or removes that file.
 //
-// Flushing many logs in a row would delay the commits, which share the disk. As in PostgreSQL, a checkpoint is therefore
-// spread out: it takes half as long as the file was active, and so normally ends before the next one is due. Each flush
-// is a separate job of the directory's worker.
+// Flushing many logs in a row would delay the commits, which share the disk. As in PostgreSQL, a checkpoint is
+// therefore spread out: it takes half as long as the file was active, and so normally ends before the next one is due.
+// Each flush is a separate job of the directory's worker.
 
 // journalLimits determine when checkpoints run. Tests lower them.
 type journalLimits struct {
@@ -40,7 +40,8 @@ func (j *dirJournal) activeFile() (*journalFile, error) {
 	j.mu.Unlock()
 	if file == nil {
 		var err error
-		if file, err = createJournalFile(j.dir); err != nil {
+		file, err = createJournalFile(j.dir)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -91,7 +92,8 @@ func (j *dirJournal) beginCheckpoint(file *journalFile) {
 	slices.SortFunc(logs, func(a, b heldLog) int { return a.log.tp.compare(b.log.tp) }) // for deterministic tests
 	now := j.dir.opts.Now()
 	duration := min(now.Sub(file.since), time.Duration(j.limits.checkpointMs)*time.Millisecond) / 2
-	j.running = &journalCheckpoint{file: file, logs: logs, next: now, interval: duration / time.Duration(max(len(logs), 1))}
+	interval := duration / time.Duration(max(len(logs), 1))
+	j.running = &journalCheckpoint{file: file, logs: logs, next: now, interval: interval}
 	j.continueCheckpoint(j.running)
 }
 
@@ -170,8 +172,8 @@ func (j *dirJournal) free(file *journalFile) error {
 	var err error
 	if busy && file.f != nil {
 		spare, err = file.reuse()
-	} else if err = j.removeSpare(); err == nil {
-		err = file.remove()
+	} else {
+		err = j.removeWithSpare(file)
 	}
 	if err != nil {
 		return err
@@ -183,15 +185,17 @@ func (j *dirJournal) free(file *journalFile) error {
 	return nil
 }
 
-func (j *dirJournal) removeSpare() error {
+func (j *dirJournal) removeWithSpare(sealed *journalFile) error {
 	j.mu.Lock()
 	spare := j.spare
 	j.spare = nil
 	j.mu.Unlock()
-	if spare == nil {
-		return nil
+	if spare != nil {
+		if err := spare.remove(); err != nil {
+			return err // a leftover has no valid frames, and the next startup removes it
+		}
 	}
-	return spare.remove() // a leftover has no valid frames, and the next startup removes it
+	return sealed.remove()
 }
 
 // close removes the files if all logs were flushed, and otherwise leaves them for replay. The worker has stopped.

@@ -39,12 +39,14 @@ func newJournalFile(d *Dir) *journalFile {
 
 func createJournalFile(d *Dir) (*journalFile, error) {
 	file := newJournalFile(d)
-	var err error
-	if file.f, err = d.fs.Create(file.path()); err != nil {
+	f, err := d.fs.Create(file.path())
+	if err != nil {
 		return nil, err
 	}
+	file.f = f
 	if err := d.syncDir(d.path); err != nil {
-		return nil, errors.Join(err, file.f.Close(), d.removeIfExists(file.path()))
+		file.close()
+		return nil, errors.Join(err, d.removeIfExists(file.path()))
 	}
 	return file, nil
 }

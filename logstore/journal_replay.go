@@ -35,7 +35,8 @@ func (d *Dir) replayJournal(entries []vfs.Entry) error {
 	contents := journal.Contents{Files: salts}
 	if !d.cleanShutdown {
 		var err error
-		if contents, err = d.readJournal(salts); err != nil {
+		contents, err = d.readJournal(salts)
+		if err != nil {
 			return err
 		}
 	}

@@ -199,7 +199,8 @@ func (l *Log) advanceLogStart(offset int64) {
 	l.dir.work.StartMoves.Add(1)
 	l.epochs.TruncateFromStart(offset)
 	if l.flusher.truncation.pendingBelow(offset) {
-		l.dir.schedule(func() { _ = l.flushFilesTo(offset) }) // so that the next checkpoint can save the log start offset
+		// Flush, so that the next checkpoint can save the log start offset.
+		l.dir.schedule(func() { _ = l.flushFilesTo(offset) })
 	}
 	l.logger().Info("advanced log start offset", "offset", offset)
 }

@@ -31,10 +31,11 @@ type Contents struct {
 func Read(files []File) (Contents, error) {
 	runs := make([]run, len(files))
 	for i, f := range files {
-		var err error
-		if runs[i], err = readFile(f); err != nil {
+		r, err := readFile(f)
+		if err != nil {
 			return Contents{}, err
 		}
+		runs[i] = r
 	}
 	slices.SortFunc(runs, func(a, b run) int { return cmp.Compare(a.first.Generation, b.first.Generation) })
 
