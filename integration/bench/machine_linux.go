@@ -24,15 +24,21 @@ func evict(dir string) error {
 			}
 			return err
 		}
-		f, err := os.OpenFile(path, os.O_RDWR, 0)
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		} else if err != nil {
+		if err := evictFile(path); !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		defer f.Close()
-		return errors.Join(f.Sync(), unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
+		return nil
 	})
+}
+
+// evictFile writes a file to the disk and drops it from the page cache.
+func evictFile(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return errors.Join(f.Sync(), unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
 }
 
 // makeRoom makes the machine provide n bytes of free memory: it allocates them, writes to every page and frees them. A

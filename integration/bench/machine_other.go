@@ -14,6 +14,9 @@ func allocate(f *os.File, from, n int64) error { return f.Truncate(from + n) }
 // evict returns errors.ErrUnsupported: this system has no call that drops a file from the page cache.
 func evict(string) error { return errors.ErrUnsupported }
 
+// evictFile does nothing. It matters only for RSS, which is measured only on Linux.
+func evictFile(string) error { return nil }
+
 // makeRoom does nothing. On Linux it prevents that a broker waits for memory from the host of a virtual machine. Other systems did not show such a wait.
 func makeRoom(int) error { return nil }
 

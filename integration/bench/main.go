@@ -257,8 +257,17 @@ func (o *options) prepare(ctx context.Context, work string) error {
 	if o.self {
 		o.against = o.binary
 	}
-	_, err := exec.LookPath(cmp.Or(o.against, o.binary))
-	return err
+	// A newly written executable is cached in large folios, which the kernel maps whole. That would inflate its RSS.
+	for _, name := range []string{o.binary, cmp.Or(o.against, o.binary)} {
+		path, err := exec.LookPath(name)
+		if err != nil {
+			return err
+		}
+		if err := evictFile(path); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // otherName names the program with which Blumfeld is compared.
