@@ -7,6 +7,7 @@ package writebehind
 import (
 	"hash/crc32"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"blumfeld/logstore/vfs"
@@ -16,6 +17,11 @@ const (
 	// A file is handed over in whole steps, so no page goes to the disk twice, and files with little data are left to
 	// the kernel.
 	step = 256 << 10
+	// syncedStep replaces step while the disk is synced often, that is, for syncedBytes of writes after each sync.
+	// Syncs queue behind any burst of writeback, such as the kernel's periodic one or another program's syncfs. With
+	// hundreds of files, the longer step leaves enough dirty pages for a burst of 200 ms.
+	syncedStep  = 32 << 10
+	syncedBytes = 1 << 20
 	// The steps of different files are shifted by multiples of `grain`. Otherwise the partitions of a topic would all
 	// be due at once.
 	grain = 16 << 10
@@ -41,7 +47,8 @@ type Disk struct {
 	cleanFile string
 	stop      chan struct{}
 	done      sync.WaitGroup
-	unflushed int64 // bytes handed over since flushCache; only `run` uses it
+	unflushed int64        // bytes handed over since flushCache; only `run` uses it
+	untilRare atomic.Int64 // bytes that can be written before syncs count as rare again
 
 	mu               sync.Mutex // never held during I/O
 	queue            []*file
@@ -64,6 +71,14 @@ func (d *Disk) Close() {
 	}
 	d.mu.Unlock()
 	d.done.Wait()
+}
+
+// stepAfter counts a write of n bytes, and returns the step that applies to it.
+func (d *Disk) stepAfter(n int64) int64 {
+	if d.untilRare.Load() > 0 && d.untilRare.Add(-n) > 0 {
+		return syncedStep
+	}
+	return step
 }
 
 // add puts a range into the backlog. It is the new end of the file, also after a truncation.
@@ -196,17 +211,19 @@ type file struct {
 }
 
 // whole returns the end of the last whole step in a file of the given size.
-func (f *file) whole(size int64) int64 {
-	if size < step+f.shift {
+func (f *file) whole(size, step int64) int64 {
+	shift := f.shift % step
+	if size < step+shift {
 		return 0
 	}
-	return size - (size-f.shift)%step
+	return size - (size-shift)%step
 }
 
 func (f *file) WriteAt(p []byte, off int64) (int, error) {
 	n, err := f.starter.WriteAt(p, off)
-	if from, to := f.whole(off), f.whole(off+int64(n)); from < to {
-		f.d.add(f, from, to)
+	current := f.d.stepAfter(int64(n))
+	if to := f.whole(off+int64(n), current); to > f.whole(off, current) {
+		f.d.add(f, f.whole(off, step), to) // the longer step includes what was written before the disk was synced often
 	}
 	return n, err
 }
@@ -221,6 +238,7 @@ func (f *file) start(off, n int64) {
 
 func (f *file) Sync() error {
 	f.d.forget(f)
+	f.d.untilRare.Store(syncedBytes)
 	return f.starter.Sync()
 }
 

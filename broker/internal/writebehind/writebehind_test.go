@@ -98,11 +98,15 @@ func (f *pages) StartWriteback(off, n int64) {
 	}
 	f.k.mu.Lock()
 	defer f.k.mu.Unlock()
-	if off != f.started || off+n > f.size || n <= 0 || n > 1<<20 || n%4096 != 0 {
+	// A range may repeat clean pages of the current step, which costs no I/O.
+	if off > f.started || off <= f.started-2*step || off+n > f.size || n <= 0 || n > 1<<20 || n%4096 != 0 {
 		f.k.t.Errorf("%d bytes at %d of a file with %d bytes, of which the disk has %d", n, off, f.size, f.started)
 	}
-	f.started, f.k.calls, f.k.bytes = off+n, f.k.calls+1, f.k.bytes+n
-	f.k.cached += n
+	dirty := max(off+n-f.started, 0)
+	f.started += dirty
+	f.k.calls++
+	f.k.bytes += dirty
+	f.k.cached += dirty
 }
 
 func withFiles(t *testing.T, n int, test func(*testing.T, *kernel, *Disk, []vfs.File)) {
@@ -160,6 +164,38 @@ func TestWhatIsHandedOver(t *testing.T) {
 			d.done.Wait()
 			if _, got := k.take(); got > tc.want || got <= tc.want-step {
 				t.Errorf("%s: %d bytes, want %d", name, got, tc.want)
+			}
+		})
+	}
+}
+
+// Frequent syncs of one file, such as the journal, keep the dirty pages of all other files low.
+func TestSyncedDiskKeepsFewDirtyPages(t *testing.T) {
+	const segments, perWrite, writes = 100, 5000, 200
+	for name, tc := range map[string]struct {
+		syncs                 func(write int) bool
+		leastDirty, mostDirty int64 // per segment, at the end
+	}{
+		"never synced":    {func(int) bool { return false }, syncedStep, step},
+		"always synced":   {func(int) bool { return true }, 0, syncedStep},
+		"synced at first": {func(write int) bool { return write < writes/2 }, syncedStep, step},
+		"synced at last":  {func(write int) bool { return write > writes-20 }, 0, syncedStep},
+	} {
+		withFiles(t, 1+segments, func(t *testing.T, k *kernel, d *Disk, files []vfs.File) {
+			p := make([]byte, perWrite)
+			for write := range writes {
+				for _, f := range files[1:] {
+					f.WriteAt(p, int64(write*perWrite))
+				}
+				if tc.syncs(write) {
+					files[0].Sync()
+				}
+				wait.Pass(lag)
+			}
+			d.done.Wait()
+			_, written := k.take()
+			if dirty := perWrite*writes - written/segments; dirty < tc.leastDirty || dirty > tc.mostDirty {
+				t.Errorf("%s: %d dirty bytes per segment, want %d to %d", name, dirty, tc.leastDirty, tc.mostDirty)
 			}
 		})
 	}
