@@ -327,6 +327,11 @@ func (s *Session) Receive(now time.Time, answer *kmsg.FetchResponse) (failures [
 		}
 	}
 	growth := s.sizer.growth(now, bytes, s.limits.MaxBytes)
+	finish := func(got received, err error) {
+		if s.recordOutcome(now, got, err) {
+			failures = append(failures, Failure{s.partitions[got.key].name, err})
+		}
+	}
 	var unflushed []replica.Pending[received]
 	for i := range answer.Topics {
 		t := &answer.Topics[i]
@@ -353,13 +358,13 @@ func (s *Session) Receive(now time.Time, answer *kmsg.FetchResponse) (failures [
 				})
 				continue
 			}
-			failures = s.finish(now, got, err, failures)
+			finish(got, err)
 		}
 	}
 	// One sync covers all partitions, so that the next request acknowledges only durable records.
 	replica.WaitAll(context.Background(), 0 /* acks */, unflushed)
 	for _, u := range unflushed {
-		failures = s.finish(now, u.Result, u.Err, failures)
+		finish(u.Result, u.Err)
 	}
 	switch s.id = answer.SessionID; {
 	case s.id == 0:
@@ -379,29 +384,27 @@ type received struct {
 	bytes  int
 }
 
-// finish handles the outcome of applying a response to one partition. It returns failures, with err added if that must
-// be reported.
-func (s *Session) finish(now time.Time, got received, err error, failures []Failure) []Failure {
+// recordOutcome handles the result of applying a response to one partition. It returns true once for an error that
+// persists.
+func (s *Session) recordOutcome(now time.Time, got received, err error) (report bool) {
 	p := s.partitions[got.key]
 	if err == nil {
 		p.pauses.Reset()
-		return failures
+		return false
 	}
 	// Each error pauses the partition, also ErrComparing. During the pause, the partition is not in the leader's session.
-	// So the first answer after the pause has the high watermark and the log start again, even if they have not changed.
+	// So the first response after the pause has the high watermark and the log start again, even if they have not changed.
 	if errors.Is(err, replica.ErrComparing) {
 		p.pauses.Reset() // the follower makes progress
 	}
 	before := p.pauses.Last()
 	s.pause(got.key, p, now)
 	persistent := p.pauses.Last() >= s.limits.MaxPause
-	if persistent && before < p.pauses.Last() {
-		failures = append(failures, Failure{p.name, err})
-	}
+	report = persistent && before < p.pauses.Last()
 	if got.bytes > 0 && suggestsCorruption(err, persistent) {
 		r := Rejection{Topic: got.key.topic, Partition: got.key.partition, Offset: got.offset, Bytes: got.bytes}
 		s.rejected = append(s.rejected, r)
 	}
 	p.replica = nil // open it again: the log may have been closed
-	return failures
+	return report
 }
