@@ -133,7 +133,7 @@ platforms: ## vet and compile for macOS and Linux on arm64, and for Windows
 compat: ## test with real clients; QUICK=1 skips slow cases; BROKERS=3 starts a cluster; CLIENTS="kcat …" selects suites; COMPAT_ADDR=host:port tests a running broker
 	go run ./compat $(CLIENTS)
 
-bench: ## benchmark against Apache Kafka and update docs/reference/performance.md, its chart and the README table; ROWS=start,durable selects rows; needs java, mvn and 20 GiB of disk; takes about 70 minutes
+bench: ## benchmark against Apache Kafka and update docs/reference/performance.md, its chart and the README table; ROWS=start,durable selects rows; needs java, mvn and 20 GiB of disk; takes about 85 minutes
 	go run ./integration/bench -rows "$(ROWS)" -report docs/reference/performance.md -readme README.md
 
 bench-self: ## benchmark Blumfeld against itself, and fail if either side wins; ROWS selects rows; takes about 40 minutes

@@ -14,9 +14,18 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
+const endToEndRate = 1000
+
 func endToEndRow() row {
 	return row{name: "producer to consumer, 1,000 records/s", setup: onOneBroker, warmsUp: true,
-		pairs: 2, period: 2 * time.Second, overhead: 500 * time.Millisecond, metrics: []metric{p50, p99}, run: endToEnd}
+		pairs: 2, period: 2 * time.Second, overhead: 500 * time.Millisecond, metrics: []metric{p50, p99},
+		run: endToEndAt(endToEndRate)}
+}
+
+func endToEndAt(rate int) rowWork {
+	return func(ctx context.Context, l load, b *broker) ([]measured, error) {
+		return endToEnd(ctx, schedule{rate: rate, workers: 2, period: l.period}, b)
+	}
 }
 
 // message is an encoded Produce request with one record. The record's value begins with the time when the message is
@@ -54,9 +63,8 @@ func (m *message) send(due time.Duration) error {
 	return err
 }
 
-// endToEnd sends messages at a fixed rate on two connections, and reads them at the end of the topic.
-func endToEnd(ctx context.Context, l load, b *broker) (_ []measured, err error) {
-	s := schedule{rate: 1000, workers: 2, period: l.period}
+// endToEnd sends messages on a schedule, and reads them at the end of the topic.
+func endToEnd(ctx context.Context, s schedule, b *broker) (_ []measured, err error) {
 	defer func() { err = errors.Join(err, b.deleteKeptTopic(ctx)) }()
 	topic, err := topicShape{partitions: 1}.keep(ctx, b)
 	if err != nil {

@@ -175,7 +175,7 @@ func measureRows(ctx context.Context, o options) error {
 // the last attempt.
 func (o options) measure(ctx context.Context, chosen []row, all results, work string) (_ results, err error) {
 	r := &runner{plan: newPlan(chosen, o.sides, o.effort), maximum: o.maximum}
-	r.primer, r.settle, r.compileTime = primerRow(), settle, compileTime
+	r.primers, r.settle, r.compileTime = primers(), settle, compileTime
 	r.logf = func(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
 	r.start = func(ctx context.Context, s stage) (map[string]*broker, func(), error) { return o.start(ctx, s, work) }
 	r.take = func(samples []sample) {

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// standardRounds is even, so that each broker goes first equally often.
-	standardRounds = 4
+	// standardRounds is as many as fit into 90 minutes.
+	standardRounds = 5
 	backlogBytes   = 1 << 30
 
 	smokePeriod  = time.Second

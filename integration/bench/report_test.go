@@ -15,12 +15,12 @@ func TestTable(t *testing.T) {
 	x := row{name: "produce", metrics: []metric{{figure: cpuPerGiB}, p99}}
 	r := results{origin: origin{other: "Kafka 4"}}.
 		withRounds(x, blumfeld, cpuPerGiB.is(2), latencies(3000, 1)).
-		withRounds(x, apacheKafka, cpuPerGiB.is(8), latencies(2500, 1)).
+		withRounds(x, apacheKafka, cpuPerGiB.is(8), latencies(2000, 1)).
 		withRounds(x, baseline, cpuPerGiB.is(1))
 	const want = `| Workload | Metric | Blumfeld | Kafka 4 | Baseline | Ratio (interval) | Runs | Samples | Result |
 |---|---|---|---|---|---|---|---|---|
-| produce | CPU | 2 s/GiB | 8 s/GiB | 1 s/GiB | 0.250 (0.250–0.250) | 4 |  | ahead |
-|  | p99 latency | 0.993 ms | 0.993 ms |  | 1 (1–1) | 4 | 10,000 | tie |
+| produce | CPU | 2 s/GiB | 8 s/GiB | 1 s/GiB | 0.250 (0.250–0.250) | 5 |  | ahead |
+|  | p99 latency | 0.993 ms | 0.993 ms |  | 1 (1–1) | 5 | 10,000 | tie |
 `
 	if got := r.table([]row{x}); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)

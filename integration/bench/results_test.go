@@ -47,10 +47,10 @@ func TestLines(t *testing.T) {
 	pair := func(ours measured, theirs ...measured) results {
 		return results{}.withRounds(x, blumfeld, ours).withRounds(x, apacheKafka, theirs...)
 	}
-	fast, slow := latencies(2500, 1), latencies(2500, 4)
+	fast, slow := latencies(2000, 1), latencies(2000, 4)
 	complete := pair(fast, slow)
 	stalled := pair(fast, slow)
-	stalled.samples[0].measured = latencies(2500, 100)
+	stalled.samples[0].measured = latencies(2000, 100)
 	for _, c := range []struct {
 		name    string
 		results results
@@ -59,13 +59,13 @@ func TestLines(t *testing.T) {
 	}{
 		{"faster", complete, "0.993 ms: ahead", false},
 		{"slower", pair(slow, fast), "3.97 ms: behind", true},
-		{"5% slower", pair(latencies(2500, 1.05), fast), "1.05 ms: tie", false},
+		{"5% slower", pair(latencies(2000, 1.05), fast), "1.05 ms: tie", false},
 		{"one bad run decides the pooled percentile", stalled, "100 ms: inconclusive", false},
-		{"too few samples in all", pair(latencies(2499, 1), slow), ": too few samples", false},
+		{"too few samples in all", pair(latencies(1999, 1), slow), ": too few samples", false},
 		{"cold", pair(fast, slow, compiling.is(0.2)), "0.993 ms: ahead; Kafka not warm (JIT used 20% of a CPU)", false},
-		{"overloaded", pair(fast, slow, overloaded.is(0)), "0.993 ms: ahead; Kafka overloaded in 4 of 4 runs", false},
+		{"overloaded", pair(fast, slow, overloaded.is(0)), "0.993 ms: ahead; Kafka overloaded in 5 of 5 runs", false},
 		{"missing", results{}, ": not measured", true},
-		{"interrupted", results{samples: complete.samples[:3]}, ": only 3 of 4 rounds; too few samples", true},
+		{"interrupted", results{samples: complete.samples[:3]}, ": only 3 of 5 rounds; too few samples", true},
 		{"failed", complete.withRounds(x, "", failure.is(0)), "0.993 ms: failed in round 1: ", true},
 	} {
 		l := c.results.line(x, p99)

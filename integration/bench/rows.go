@@ -65,10 +65,11 @@ func chapters() []chapter {
 		{"start", "Startup and idle", []row{startUpRow(), idleRow()}},
 		{"sustained", "Sustained load on one broker", []row{maximumRow(), shareOfMaximumRow(50), shareOfMaximumRow(80)}},
 		{"light", "Light load on one broker", []row{cpuRow(), endToEndRow()}},
-		{"backlog", "Reading a backlog", []row{consumeRow(), diskBacklogRow()}},
+		// Small transactions precede the rows that write and delete gigabytes, which keep the disk busy afterward.
 		{"transactions", "Transactions", []row{
-			bulkTransactionRow(false), bulkTransactionRow(true), smallTransactionRow(false), smallTransactionRow(true),
+			smallTransactionRow(false), smallTransactionRow(true), bulkTransactionRow(false), bulkTransactionRow(true),
 		}},
+		{"backlog", "Reading a backlog", []row{consumeRow(), diskBacklogRow()}},
 		{"replicated", "Throughput with three replicas", []row{
 			replicatedMaximumRow(false), replicatedMaximumRow(true), diskRow(),
 		}},

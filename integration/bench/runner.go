@@ -16,7 +16,7 @@ type runner struct {
 	plan
 	maximum float64 // replaces the measured sustained maximum, unless it is 0
 
-	primer      row
+	primers     []row
 	start       func(context.Context, stage) (brokers map[string]*broker, stop func(), err error)
 	settle      func(context.Context, map[string]*broker) // before each run
 	compileTime func(*broker) time.Duration

@@ -27,10 +27,10 @@ func newFakeRun(e effort, list ...row) *fakeRun {
 	}
 	f.runner = &runner{
 		plan: newPlan(list, sides{}, e),
-		primer: row{run: func(ctx context.Context, l load, b *broker) ([]measured, error) {
+		primers: []row{{setup: onOneBroker, run: func(ctx context.Context, l load, b *broker) ([]measured, error) {
 			f.events += "p"
 			return steadyResult(ctx, l, b)
-		}},
+		}}},
 		start: func(context.Context, stage) (map[string]*broker, func(), error) {
 			f.events += "|"
 			return map[string]*broker{blumfeld: {name: blumfeld}, apacheKafka: {name: apacheKafka}}, func() {}, nil
@@ -51,11 +51,11 @@ func TestRunnerAlternates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeRun(effort{}, row{name: "row", pairs: 2, warmsUp: true, run: steadyResult})
 		f.all(t.Context())
-		if want := "|pKBKKB|pKKBBK|pKBKKB|pKKBBK"; f.events != want {
+		if want := "|pKBKKB|pKKBBK|pKBKKB|pKKBBK|pKBKKB"; f.events != want {
 			t.Errorf("the runs were %s, want %s", f.events, want)
 		}
-		if got := len(f.series("row", apacheKafka, metric{figure: throughput}).runs()); got != 8 {
-			t.Errorf("Kafka has %d samples, want 8 without the warm-up", got)
+		if got := len(f.series("row", apacheKafka, metric{figure: throughput}).runs()); got != 10 {
+			t.Errorf("Kafka has %d samples, want 10 without the warm-up", got)
 		}
 	})
 }
@@ -122,7 +122,7 @@ func TestBothSidesGetKafkasMaximum(t *testing.T) {
 
 func TestStandardPlan(t *testing.T) {
 	p := newPlan(rows(), sides{}, effort{})
-	if p.total() > 75*time.Minute {
+	if p.total() > 80*time.Minute {
 		t.Errorf("the plan leaves too little of 90 minutes for the build and for delays:\n%s", p)
 	}
 	for _, s := range p.stages {

@@ -36,7 +36,7 @@ func setups() []setup {
 	return []setup{
 		{kind: onIdleBroker, name: "an idle broker", ours: newBlumfeld, kafka: newKafka, startUp: 9 * time.Second},
 		{kind: onOneBroker, name: "one broker", ours: blumfeldWithTLS, kafka: kafkaWithTLS,
-			startUp: 9 * time.Second, warmUp: 110 * time.Second},
+			startUp: 9 * time.Second, warmUp: 135 * time.Second},
 		{kind: onCluster, name: "three brokers", ours: blumfeldCluster, kafka: kafkaCluster,
 			startUp: 18 * time.Second, warmUp: 162 * time.Second},
 		{kind: onProgram, name: "Blumfeld alone", ours: onlyProgram},

@@ -31,6 +31,7 @@ func syncCosts() (list []syncCost) {
 		syncCost{replicatedMaximumRow(true), rate, replicatedMaximumRow(false), blumfeld, ours, 0.4},
 		syncCost{replicatedMaximumRow(true), rate, diskRow(), blumfeld, "the disk's limit", 0},
 		syncCost{bulkTransactionRow(true), rate, bulkTransactionRow(false), blumfeld, ours, 0},
+		syncCost{smallTransactionRow(true), p50, smallTransactionRow(false), blumfeld, ours, 0},
 		syncCost{smallTransactionRow(true), p99, smallTransactionRow(false), blumfeld, ours, 0})
 }
 
@@ -70,5 +71,6 @@ func (c syncCost) judge(ratio interval) string {
 }
 
 func joinNotes(notes []string) string {
-	return strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), "; ")
+	notes = slices.DeleteFunc(notes, func(note string) bool { return note == "" })
+	return strings.Join(slices.Compact(notes), "; ")
 }

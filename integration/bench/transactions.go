@@ -31,7 +31,7 @@ func bulkTransactionRow(synced bool) row {
 func smallTransactionRow(synced bool) row {
 	return row{name: syncedName("500 small transactions/s", synced), setup: onOneBroker,
 		pairs: 2, period: 3 * time.Second, overhead: 600 * time.Millisecond, noKafka: synced, warmsUp: !synced,
-		metrics: []metric{p99}, run: topicShape{txnProducers, synced}.smallTransactions}
+		metrics: []metric{p50, p99}, run: topicShape{txnProducers, synced}.smallTransactions}
 }
 
 // bulkTransactions produces as fast as it can, and commits as often as Kafka Streams does with exactly-once semantics.
@@ -54,26 +54,42 @@ func (s topicShape) bulkTransactions(ctx context.Context, l load, b *broker) (_ 
 	return []measured{c.speedOf(bytes)}, err
 }
 
-// smallTransactions measures the time from when a transaction is due until its commit is acknowledged. Each producer
-// has its own partition.
+// smallTransactions measures the time from when a transaction is due until its commit is acknowledged.
 func (s topicShape) smallTransactions(ctx context.Context, l load, b *broker) ([]measured, error) {
-	topic, err := s.keep(ctx, b)
+	list, err := s.startTxnProducers(ctx, b)
+	defer closeTxnProducers(list)
 	if err != nil {
 		return nil, err
-	}
-	list := make([]*txnProducer, s.partitions)
-	for i := range list {
-		if list[i], err = newTxnProducer(ctx, b.addr, topic, int32(i)); err != nil {
-			return nil, err
-		}
-		defer list[i].Close()
-		if err := list[i].transact(); err != nil {
-			return nil, err
-		}
 	}
 	transact := func(i int, _ time.Time) error { return list[i].transact() }
 	took, err := schedule{txnRate, len(list), l.period}.run(ctx, transact)
 	return []measured{latency.of(took)}, err
+}
+
+// startTxnProducers returns a producer for each partition, which has committed one transaction. The caller must close
+// the returned producers, even after an error.
+func (s topicShape) startTxnProducers(ctx context.Context, b *broker) (list []*txnProducer, _ error) {
+	topic, err := s.keep(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	for partition := range s.partitions {
+		p, err := newTxnProducer(ctx, b.addr, topic, partition)
+		if err != nil {
+			return list, err
+		}
+		list = append(list, p)
+		if err := p.transact(); err != nil {
+			return list, err
+		}
+	}
+	return list, nil
+}
+
+func closeTxnProducers(list []*txnProducer) {
+	for _, p := range list {
+		p.Close()
+	}
 }
 
 // txnProducer is a transactional producer for one partition, with a connection of its own. It uses KIP-890: the

@@ -29,7 +29,8 @@ func (r *runner) warmUp(ctx context.Context, s stage, kafka *broker, left time.D
 	planned := r.warmUpOf(s.setup)
 	limit := min(max(left, planned), planned*3/2)
 	began := time.Now()
-	r.rotate(ctx, []row{r.primer}, kafka, began.Add(limit/2))
+	primers := slices.DeleteFunc(slices.Clone(r.primers), func(x row) bool { return x.setup != s.setup.kind })
+	r.rotate(ctx, primers, kafka, began.Add(limit/2))
 	cold := r.rotate(ctx, list, kafka, began.Add(limit))
 	r.logf("  warm-up took %s, and left %s cold", clock(time.Since(began)), count(cold, "row"))
 }
@@ -41,10 +42,9 @@ func (r *runner) rotate(ctx context.Context, cold []row, kafka *broker, end time
 	for len(cold) > 0 && time.Now().Before(end) && ctx.Err() == nil {
 		x := cold[0]
 		cold = cold[1:]
+		x.period = warmUpPeriod
 		l := r.loadOf(x)
-		if !r.smoke {
-			l.period, l.backlog = warmUpPeriod, l.backlog/2
-		}
+		l.backlog /= 2
 		list, err := r.run(ctx, x, l, kafka)
 		r.cleanUp(ctx, map[string]*broker{apacheKafka: kafka}, err != nil)
 		if err != nil {
@@ -59,9 +59,16 @@ func (r *runner) rotate(ctx context.Context, cold []row, kafka *broker, end time
 	return len(cold)
 }
 
-// primerRow begins each warm-up. HotSpot optimizes a method after thousands of calls, and most rows send few, large
-// requests. The primer sends many small ones, one at a time, which also leaves CPU time to the compilers.
-func primerRow() row { return row{name: "small requests", period: warmUpPeriod, run: prime} }
+// primers begin each warm-up. HotSpot optimizes a method after thousands of calls, and the measured rows send too few
+// requests for that. Primers send many small ones, with little concurrency, which leaves CPU time to the compilers.
+func primers() []row {
+	return []row{
+		{name: "small requests", setup: onCluster, run: prime},
+		{name: "small requests", setup: onOneBroker, run: prime},
+		{name: "frequent transactions", setup: onOneBroker, run: primeTransactions},
+		{name: "frequent fetches", setup: onOneBroker, run: endToEndAt(3 * endToEndRate)},
+	}
+}
 
 func prime(ctx context.Context, l load, b *broker) ([]measured, error) {
 	const mostRecords = 4
@@ -77,6 +84,21 @@ func prime(ctx context.Context, l load, b *broker) ([]measured, error) {
 		}
 	}
 	return []measured{speed("sends/s").is(float64(sends) / l.period.Seconds())}, nil
+}
+
+func primeTransactions(ctx context.Context, l load, b *broker) ([]measured, error) {
+	list, err := topicShape{partitions: txnProducers}.startTxnProducers(ctx, b)
+	defer closeTxnProducers(list)
+	if err != nil {
+		return nil, err
+	}
+	commits := 0
+	for end := time.Now().Add(l.period); time.Now().Before(end); commits++ {
+		if err := list[commits%len(list)].transact(); err != nil {
+			return nil, err
+		}
+	}
+	return []measured{speed("transactions/s").is(float64(commits) / l.period.Seconds())}, nil
 }
 
 // compileTime returns the CPU time of a JVM's compilers, or the mean for the JVMs of a cluster.
