@@ -28,7 +28,7 @@ import (
 // The manifest picks up the new recovery point at a later commit. A stale value is safe, since it only makes recovery
 // check more batches; saveGap handles the one exception. A failed fsync is never retried; see syncError.
 //
-// Records above the recovery point can also be durable, in the journal. That is enough for the exported methods.
+// Records above the recovery point can also be durable, in the journal. That is enough to acknowledge them.
 //
 // Lock order: Log.flushes, flushState.mu, Log.mu. Concurrent callers queue in Log.flushes and share one flush. Holding
 // flushState.mu throughout prevents a truncation from invalidating the captured offset.

@@ -22,7 +22,8 @@ import (
 //     segment's name, the earlier segments, and any truncation. Replay therefore never creates a file or a hole.
 //   - The journal's copy of a segment's bytes is revoked before they change, that is, before a truncation or a swap,
 //     and before another log takes the name of the partition directory.
-//   - A journal file is removed or reused only after its logs were flushed; see journal_checkpoint.go.
+//   - A journal file is removed or reused only after its logs were flushed, or closed for deletion; see
+//     journal_checkpoint.go.
 //
 // A log that the journal cannot take, for whatever reason, is flushed instead.
 //
@@ -56,7 +57,7 @@ type dirJournal struct {
 	sealed *journalFile // waits for its logs to be flushed
 	spare  *journalFile // has no frames, and becomes the next active file
 
-	unreplayed map[topicPartition][]journal.Write // of missing partition directories; guarded by mu; see AdoptMoved
+	unreplayed map[topicPartition]bool // guarded by mu; see journal_unreplayed.go
 }
 
 // journalCursor is the position in a segment up to which a log is durable. A log without a cursor cannot use the

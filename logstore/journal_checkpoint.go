@@ -77,14 +77,8 @@ func (j *dirJournal) scheduleCheckpoint(delayMs int64, file *journalFile) {
 }
 
 func (j *dirJournal) beginCheckpoint(file *journalFile) {
-	// If the load has grown, the previous checkpoint is still running. Complete it without its pauses.
 	if j.running != nil {
-		again := func() { j.scheduleCheckpoint(0, file) }
-		if err := j.advanceCheckpoint(j.running); err != nil {
-			j.retry(err, again)
-			return
-		}
-		again()
+		j.hurryCheckpoint(func() { j.scheduleCheckpoint(0, file) })
 		return
 	}
 
@@ -95,6 +89,16 @@ func (j *dirJournal) beginCheckpoint(file *journalFile) {
 	interval := duration / time.Duration(max(len(logs), 1))
 	j.running = &journalCheckpoint{file: file, logs: logs, next: now, interval: interval}
 	j.continueCheckpoint(j.running)
+}
+
+// hurryCheckpoint takes a step of the running checkpoint ahead of its schedule, because the load has grown and the next
+// one is due. It then calls again.
+func (j *dirJournal) hurryCheckpoint(again func()) {
+	if err := j.advanceCheckpoint(j.running); err != nil {
+		j.retry(err, again)
+		return
+	}
+	again()
 }
 
 // continueCheckpoint takes one step and schedules the next.

@@ -18,9 +18,23 @@ import (
 const maxJournalFileBytes = 256 << 20
 
 // replayJournal copies the journal's writes into the segment files, syncs those, and removes the journal. It runs after
-// the catalog is loaded and before any log is open. It can be interrupted at any point and repeated, except for
-// logs that an operator has moved, which AdoptMoved replays from memory.
+// the catalog is loaded and before any log is open. It can be interrupted at any point and repeated.
 func (d *Dir) replayJournal(entries []vfs.Entry) error {
+	err := d.replayJournalFiles(entries)
+	if err == nil {
+		err = d.retryUnreplayed(entries)
+	}
+	if errors.Is(err, journal.ErrCorrupt) {
+		return fmt.Errorf("replay the journal: %w; to start without the records that only the journal has, "+
+			"move the journal-* files and any broker.durable file out of the directory", err)
+	}
+	if err != nil {
+		return fmt.Errorf("replay the journal: %w", err)
+	}
+	return nil
+}
+
+func (d *Dir) replayJournalFiles(entries []vfs.Entry) error {
 	var salts []journal.Salt
 	for _, e := range entries {
 		if salt, ok := journal.ParseFileName(e.Name); ok && !e.IsDir {
@@ -41,9 +55,9 @@ func (d *Dir) replayJournal(entries []vfs.Entry) error {
 		}
 	}
 	logs := slices.Sorted(maps.Keys(contents.Writes))
-	err := d.inParallel(len(logs), func(i int) error { return d.replayLog(logs[i], contents.Writes[logs[i]]) })
+	err := d.inParallel(len(logs), func(i int) error { return d.replayOrKeep(logs[i], contents.Writes[logs[i]]) })
 	if err != nil {
-		return fmt.Errorf("replay the journal: %w", err)
+		return err
 	}
 	for _, salt := range contents.Files {
 		if err := d.removeJournalFile(salt); err != nil {
@@ -65,39 +79,37 @@ func (d *Dir) readJournal(salts []journal.Salt) (journal.Contents, error) {
 		}
 		files[i] = journal.File{Salt: salt, Data: data}
 	}
-	contents, err := journal.Read(files)
-	if err != nil {
-		return contents, fmt.Errorf("%w; to start without the records that only the journal has, "+
-			"move the journal-* files and any broker.durable file out of the directory", err)
-	}
-	return contents, nil
+	return journal.Read(files)
 }
 
-// replayLog applies the writes of one log, which all have the same topic ID.
-func (d *Dir) replayLog(name string, writes []journal.Write) error {
+func (d *Dir) replayOrKeep(name string, writes []journal.Write) error {
 	tp, ok := parseLogName(name)
 	if !ok {
 		return fmt.Errorf("%w: invalid log name %q", journal.ErrCorrupt, name)
 	}
-	_, err := d.fs.Stat(d.file(name))
-	if errors.Is(err, fs.ErrNotExist) {
-		d.journal.keepUnreplayed(tp, writes)
-		return nil
-	}
-	if err != nil {
+	found, err := d.replayLog(tp, writes)
+	if err != nil || found {
 		return err
 	}
-	topicID, err := readPartitionMetadata(d.fs, path.Join(d.file(name), partitionMetadataFile))
+	return d.keepUnreplayed(tp, writes)
+}
+
+// replayLog applies the writes of one log, which all have the same topic ID. found is false if the log's files may be
+// elsewhere.
+func (d *Dir) replayLog(tp topicPartition, writes []journal.Write) (found bool, _ error) {
+	subdir := d.file(tp.name())
+	topicID, err := readPartitionMetadata(d.fs, path.Join(subdir, partitionMetadataFile))
 	if err != nil {
-		return err
+		return false, err
 	}
 	// A missing ID is not proof of another log, and the loader deals with it.
-	if topicID != (uuid{}) && topicID != writes[0].TopicID {
-		d.logger.Warn("not replaying the journal into a log of another topic", "log", name)
-		return nil
+	identified := topicID != (uuid{})
+	if identified && topicID != writes[0].TopicID {
+		d.logger.Warn("not replaying the journal into a log of another topic", "log", tp.name())
+		return false, nil
 	}
 	if saved := d.entry(tp); saved.TopicID == writes[0].TopicID {
-		writes = slices.DeleteFunc(writes, func(w journal.Write) bool { return w.End <= saved.Flushed })
+		writes = slices.DeleteFunc(slices.Clone(writes), func(w journal.Write) bool { return w.End <= saved.Flushed })
 	}
 
 	for len(writes) > 0 {
@@ -106,31 +118,16 @@ func (d *Dir) replayLog(name string, writes []journal.Write) error {
 			n++
 		}
 		d.forgetFingerprint(tp)
-		if err := d.replaySegment(fileName(d.file(name), writes[0].Base, logSuffix), writes[:n]); err != nil {
-			return err
+		exists, err := d.replaySegment(fileName(subdir, writes[0].Base, logSuffix), writes[:n])
+		if err != nil {
+			return false, err
+		}
+		if !exists && !identified { // otherwise retention has deleted the segment
+			return false, nil
 		}
 		writes = writes[n:]
 	}
-	return nil
-}
-
-// keepUnreplayed keeps the writes of a log that was either deleted or moved to another log directory by an operator.
-func (j *dirJournal) keepUnreplayed(tp topicPartition, writes []journal.Write) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.unreplayed == nil {
-		j.unreplayed = make(map[topicPartition][]journal.Write)
-	}
-	j.unreplayed[tp] = writes
-}
-
-// takeUnreplayed returns and forgets what keepUnreplayed has kept.
-func (j *dirJournal) takeUnreplayed() map[topicPartition][]journal.Write {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	unreplayed := j.unreplayed
-	j.unreplayed = nil
-	return unreplayed
+	return true, nil
 }
 
 // forgetFingerprint makes Open load a log, even if its files matched the manifest at startup.
@@ -142,31 +139,30 @@ func (d *Dir) forgetFingerprint(tp topicPartition) {
 	}
 }
 
-func (d *Dir) replaySegment(name string, writes []journal.Write) error {
+func (d *Dir) replaySegment(name string, writes []journal.Write) (exists bool, _ error) {
 	f, err := d.fs.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // deleted by retention
+		return false, nil
 	}
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer f.Close()
 	size, err := f.Size()
 	if err != nil {
-		return err
+		return true, err
 	}
 	for _, w := range writes {
 		if w.Position > size {
-			d.logger.Error("segment has lost synced data; not replaying the rest of its journal",
-				"segment", name, "size", size, "position", w.Position)
-			break
+			return true, fmt.Errorf("%w: it continues %s at position %d, but that file has only %d bytes",
+				journal.ErrCorrupt, name, w.Position, size)
 		}
 		if err := writeIfDifferent(f, w); err != nil {
-			return err
+			return true, err
 		}
 		size = max(size, w.Position+int64(len(w.Data)))
 	}
-	return syncFile(f)
+	return true, syncFile(f)
 }
 
 // writeIfDifferent avoids overwriting what has survived, which needs free space on a copy-on-write file system.

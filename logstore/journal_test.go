@@ -280,25 +280,117 @@ func TestReplaySurvivesPowerLoss(t *testing.T) {
 	}
 }
 
+// moveLog moves partition 0 as an operator would.
+func moveLog(t *testing.T, mem *vfs.Mem, from, to string) {
+	must(t, mem.MkdirAll(to+"/t-0"))
+	for _, e := range sure(mem.ReadDir(from + "/t-0")) {
+		contents := sure(vfs.ReadFile(mem, from+"/t-0/"+e.Name, 1<<20))
+		must(t, vfs.WriteFileAtomic(mem, to+"/t-0", to+"/t-0/"+e.Name, contents))
+	}
+	must(t, mem.RemoveAll(from+"/t-0"))
+}
+
+// startWith opens log directories as a broker does. The function stop closes them.
+func startWith(t *testing.T, mem *vfs.Mem, paths ...string) (dirs []*Dir, stop func()) {
+	for _, path := range paths {
+		dirs = append(dirs, sure(OpenDir(mem, path, DirOptions{Manual: true, NodeID: 1})))
+	}
+	AdoptMoved(dirs)
+	return dirs, func() {
+		for _, d := range dirs {
+			must(t, d.Close())
+		}
+	}
+}
+
+func keptFiles(mem *vfs.Mem) (names []string) {
+	for _, e := range sure(mem.ReadDir("/data")) {
+		if strings.HasSuffix(e.Name, unreplayedSuffix) {
+			names = append(names, e.Name)
+		}
+	}
+	return names
+}
+
+// A log that is away during the first startup after a power loss still gets its records later.
 func TestMovedLogIsReplayed(t *testing.T) {
+	runWithoutLog := func(mem *vfs.Mem) {
+		for range 2 {
+			_, stop := startWith(t, mem, "/data")
+			stop()
+		}
+	}
+	for name, c := range map[string]struct {
+		before func(*vfs.Mem)
+		dirs   []string // the first has the log
+	}{
+		"at once":             {func(*vfs.Mem) {}, []string{"/other", "/data"}},
+		"target listed later": {runWithoutLog, []string{"/other", "/data"}},
+		"moved back": {func(mem *vfs.Mem) {
+			runWithoutLog(mem)
+			moveLog(t, mem, "/other", "/data")
+		}, []string{"/data"}},
+		"mounted later": {func(mem *vfs.Mem) {
+			must(t, mem.Mkdir("/data/t-0"))
+			runWithoutLog(mem)
+			moveLog(t, mem, "/other", "/data")
+		}, []string{"/data"}},
+	} {
+		f := newJournalFixture(t)
+		f.append(f.log(0), 1, "a", "b")
+		must(t, f.dir.Checkpoint())
+		f.append(f.log(0), 1, "c")
+		for seed := range uint64(20) {
+			mem := f.mem.CrashClone(rand.New(rand.NewPCG(seed, 0)))
+			moveLog(t, mem, "/data", "/other")
+			c.before(mem)
+			dirs, stop := startWith(t, mem, c.dirs...)
+			got := values(t, sure(dirs[0].OpenWhole("t", 0, testTopicID, f.cfg)), 0)
+			if !slices.Equal(got, []string{"a", "b", "c"}) || len(keptFiles(mem)) > 0 {
+				t.Fatalf("%s: after power loss %d, the log has %q, and %v remains", name, seed, got, keptFiles(mem))
+			}
+			stop()
+		}
+	}
+}
+
+func TestUnreplayedWritesAreDropped(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(f *journalFixture)
+		want   []string
+	}{
+		"a new log takes the name": {func(f *journalFixture) { f.append(f.log(0), 1, "x") }, []string{"x"}},
+		"the log is forgotten": {func(f *journalFixture) {
+			f.dir.Forget("t", 0)
+			must(t, f.dir.Checkpoint())
+		}, nil},
+	} {
+		f := newJournalFixture(t)
+		f.append(f.log(0), 1, "a", "b")
+		must(t, f.dir.Checkpoint())
+		mem := f.mem.Clone()
+		must(t, mem.RemoveAll("/data/t-0"))
+		must(t, f.open(mem))
+		if len(keptFiles(mem)) != 1 {
+			t.Fatalf("%s: replay kept %v, want one file", name, keptFiles(mem))
+		}
+		c.change(f)
+		must(t, f.open(mem.Clone()))
+		if got := values(t, f.log(0), 0); !slices.Equal(got, c.want) || len(keptFiles(f.mem)) > 0 {
+			t.Errorf("%s: the log has %q, and %v remains", name, got, keptFiles(f.mem))
+		}
+	}
+}
+
+func TestReplayRejectsShortSegment(t *testing.T) {
 	f := newJournalFixture(t)
 	f.append(f.log(0), 1, "a", "b")
-	must(t, f.dir.Checkpoint())
-	for seed := range uint64(20) {
-		mem := f.mem.CrashClone(rand.New(rand.NewPCG(seed, 0)))
-		must(t, mem.MkdirAll("/other/t-0"))
-		for _, e := range sure(mem.ReadDir("/data/t-0")) {
-			contents := sure(vfs.ReadFile(mem, "/data/t-0/"+e.Name, 1<<20))
-			must(t, vfs.ReplaceFile(mem, "/other/t-0/"+e.Name, contents))
+	killed := f.mem.Clone()
+	must(t, sure(killed.Open(fileName("/data/t-0", 0, logSuffix))).Truncate(10))
+	for range 2 { // the first attempt must keep the journal
+		if err := f.open(killed); !errors.Is(err, journal.ErrCorrupt) {
+			t.Errorf("OpenDir returned %v, want a corrupt journal", err)
 		}
-		must(t, mem.RemoveAll("/data/t-0"))
-		from := sure(OpenDir(mem, "/data", DirOptions{Manual: true, NodeID: 1}))
-		to := sure(OpenDir(mem, "/other", DirOptions{Manual: true, NodeID: 1}))
-		AdoptMoved([]*Dir{to, from})
-		if got := values(t, sure(to.OpenWhole("t", 0, testTopicID, f.cfg)), 0); len(got) != 2 {
-			t.Fatalf("after power loss %d, the moved log has %q", seed, got)
-		}
-		must(t, errors.Join(from.Close(), to.Close()))
 	}
 }
 

@@ -37,11 +37,15 @@ func (l *loader) load(clean bool) error {
 		return err
 	}
 	f, err := l.scanDir(l.dir.entry(l.tp), clean)
-	if errors.Is(err, errNoPartitionDir) {
-		return l.create()
-	}
-	if err != nil {
+	isNew := errors.Is(err, errNoPartitionDir)
+	if err != nil && !isNew {
 		return err
+	}
+	if err := l.dir.dropUnreplayed(l.tp); err != nil {
+		return err
+	}
+	if isNew {
+		return l.create()
 	}
 	if err := l.loadSegments(f); err != nil {
 		return err

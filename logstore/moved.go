@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"slices"
 
-	"blumfeld/logstore/internal/journal"
 	"blumfeld/logstore/internal/manifest"
 )
 
@@ -14,15 +13,18 @@ import (
 // go undetected. It must be called before any log is opened. A directory that cannot be read goes offline.
 func AdoptMoved(dirs []*Dir) {
 	for _, from := range dirs {
-		unreplayed := from.journal.takeUnreplayed()
-		if len(dirs) < 2 {
-			return
+		if len(dirs) > 1 {
+			from.offerOrphans(dirs)
 		}
-		orphans := from.orphans()
-		for _, to := range dirs {
-			if to != from && len(orphans) > 0 {
-				to.adopt(from, orphans, unreplayed)
-			}
+		from.warnOfUnreplayed()
+	}
+}
+
+func (d *Dir) offerOrphans(dirs []*Dir) {
+	orphans := d.orphans()
+	for _, to := range dirs {
+		if to != d && len(orphans) > 0 {
+			to.adopt(d, orphans)
 		}
 	}
 }
@@ -61,7 +63,7 @@ func (d *Dir) futureSet() map[topicPartition]bool {
 
 // adopt takes over the manifest entries of the orphans that are now in d, and replays their writes from the source's
 // journal. It saves the entries in d before removing them from the source.
-func (d *Dir) adopt(from *Dir, orphans []topicPartition, unreplayed map[topicPartition][]journal.Write) {
+func (d *Dir) adopt(from *Dir, orphans []topicPartition) {
 	var moved []topicPartition
 	futures := d.futureSet()
 	if d.Offline() != nil {
@@ -80,10 +82,7 @@ func (d *Dir) adopt(from *Dir, orphans []topicPartition, unreplayed map[topicPar
 		}
 	}
 	for _, tp := range moved {
-		if len(unreplayed[tp]) == 0 {
-			continue
-		}
-		if err := d.replayLog(tp.name(), unreplayed[tp]); err != nil {
+		if err := d.adoptUnreplayed(from, tp); err != nil {
 			d.fail(err)
 			return
 		}

@@ -80,24 +80,23 @@ func (p *Partition) waitFlushed(a Appended) error {
 // flushDueBatches makes the batches durable if flush.messages requires it, and sets each Err. They share a sync. It
 // holds no partition lock, so appends continue meanwhile and share the next one (group commit).
 func flushDueBatches[R any](batches []Pending[R]) {
+	var due []*Pending[R]
 	var requests []logstore.SyncRequest
 	for i := range batches {
 		b := &batches[i]
 		b.Err = nil
 		if b.Appended.FlushDue {
+			due = append(due, b)
 			requests = append(requests, logstore.SyncRequest{Log: b.Partition.Log(), End: b.Appended.LastOffset + 1})
 		}
 	}
-	if len(requests) == 0 {
+	if len(due) == 0 {
 		return
 	}
 
 	logstore.SyncAll(requests)
-	for i := range batches {
-		if b := &batches[i]; b.Appended.FlushDue {
-			b.Err = b.Partition.finishFlush(requests[0])
-			requests = requests[1:]
-		}
+	for i, b := range due {
+		b.Err = b.Partition.finishFlush(requests[i])
 	}
 }
 
