@@ -30,9 +30,12 @@ func (s *Start) AddFindings(v *status.Verdict, sees func(topic string) bool) {
 			}
 		}
 	}
-	advice := fmt.Sprintf("Check the last writes before %s. Running with --durable prevents this kind of loss. "+
+	advice := fmt.Sprintf("Check the last writes before %s. "+
 		"This note clears %.0f hours after that time, or when the broker restarts.",
 		s.at.UTC().Format(time.RFC3339), noteLifetime.Hours())
+	if !s.o.Durable {
+		advice += " Running with --durable prevents this kind of loss."
+	}
 	if !s.rewound.Load() {
 		advice = "Consumer groups may skip new records in these partitions: stop the groups and rewind them with " +
 			"`blumfeld group reset` to a time before the power loss. " + advice

@@ -476,6 +476,10 @@ func (c *nodes) wantRestartNote(want ...string) {
 			if advised := strings.Contains(note.Remedy, "group reset"); advised != (len(c.node) > 1) {
 				c.T.Errorf("the note must advise a reset exactly if offsets are not rewound: %v", note)
 			}
+			durable := slices.Contains(c.node[0].properties, durableProperty)
+			if advised := strings.Contains(note.Remedy, "--durable"); advised == durable {
+				c.T.Errorf("the note must advise --durable exactly if the broker lacks it: %v", note)
+			}
 		}
 	}
 	if !slices.Equal(got, want) {
