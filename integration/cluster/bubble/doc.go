@@ -18,7 +18,8 @@
 //     catchup_test.go)
 //
 // A power loss at any sync point preserves transaction outcomes and flushed records. With --durable, it
-// preserves everything that was acknowledged (power_test.go).
+// preserves everything that was acknowledged (power_test.go), also with reassignments, dead-letter records, deleted
+// offsets, tiered storage and mirrors (power_features_test.go).
 //
 // Stale state is not exposed:
 //

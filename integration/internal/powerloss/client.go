@@ -133,6 +133,11 @@ func errorCode(resp kmsg.Response) int16 {
 		return r.ErrorCode
 	case *kmsg.AddPartitionsToTxnResponse:
 		return r.Topics[0].Partitions[0].ErrorCode
+	case *kmsg.AlterPartitionAssignmentsResponse:
+		if r.ErrorCode != 0 {
+			return r.ErrorCode
+		}
+		return r.Topics[0].Partitions[0].ErrorCode
 	case *kmsg.AlterReplicaLogDirsResponse:
 		return r.Topics[0].Partitions[0].ErrorCode
 	case *kmsg.CreateTopicsResponse:

@@ -158,6 +158,25 @@ func (w *Workload) Run(scripts ...Script) <-chan struct{} {
 	return done
 }
 
+// Reassign starts to move each replica of each topic to the next node. No script may be running. It needs
+// [Options.Durable]: otherwise, which records a power loss may drop would depend on the progress of the reassignment.
+func (w *Workload) Reassign() {
+	for _, topic := range topicNames {
+		p := w.history.partitions[topic]
+		var target kmsg.AlterPartitionAssignmentsRequestTopicPartition
+		for i, node := range p.replicas {
+			p.replicas[i] = (node + 1) % len(w.admin.addrs)
+			target.Replicas = append(target.Replicas, int32(p.replicas[i]+1))
+		}
+		req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+		req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic}}
+		req.Topics[0].Partitions = append(req.Topics[0].Partitions, target)
+		if _, err := w.admin.call(w.t.Context(), "the controller", req); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+}
+
 // Sent returns the number of records and offset commits that the producers have sent.
 func (w *Workload) Sent() int {
 	w.history.mu.Lock()
