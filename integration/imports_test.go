@@ -291,7 +291,7 @@ var allowed = map[string][]string{
 	"internal/doctor/doctorcmd":  {"admin", "cli/call", "cli/terminal", "internal/doctor", "internal/doctor/examine", "internal/status"},
 
 	// powerloss compares committed offsets with the logs that they point into.
-	"broker/internal/powerloss": {"broker/offsetlog", "broker/replica", "controller/group", "controller/metadata", "internal/status", "logstore/vfs"},
+	"broker/internal/powerloss": {"broker/offsetlog", "broker/replica", "controller/group", "controller/metadata", "internal/status", "logstore", "logstore/vfs"},
 
 	// status judges the facts that admin reads. survey adds what each broker finds in its selfcheck.
 	"internal/status/survey": {"internal/grouphistory", "admin", "internal/kafka/rpc", "internal/status", "internal/queue", "internal/queue/queuestatus"},

@@ -141,11 +141,13 @@ func (d *Dir) entry(tp topicPartition) manifest.Log {
 	return d.catalog.get(tp).Log
 }
 
-// Flushed returns the offset range that the manifest lists as durable for a log, even if its partition directory is
-// missing. The range may belong to an earlier topic with the same name.
+// Flushed returns the offset range that the manifest or the journal lists as durable for a log, even if its partition
+// directory is missing. The range may belong to an earlier topic with the same name.
 func (d *Dir) Flushed(topic string, partition int32) (start, end int64) {
-	r := d.entry(topicPartition{topic, partition})
-	return r.Start, r.Flushed
+	tp := topicPartition{topic, partition}
+	r := d.entry(tp)
+	kept, _ := d.journal.unreplayedLog(tp)
+	return r.Start, max(r.Flushed, kept.end)
 }
 
 // Forget drops the state of a log that is no longer in this directory. The next checkpoint persists the change.

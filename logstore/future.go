@@ -98,6 +98,9 @@ func (d *Dir) PromoteFuture(f FoundFuture) error {
 	if err := d.beginChange(); err != nil {
 		return err
 	}
+	if err := d.dropUnreplayed(topicPartition{f.Topic, f.Partition}); err != nil {
+		return err
+	}
 	if err := d.fs.Rename(d.file(f.subdir), d.file(f.Folder())); err != nil {
 		return fmt.Errorf("promote %s: %w: %w", f.subdir, err, kerr.KafkaStorageError)
 	}

@@ -38,6 +38,9 @@ func (d *Dir) ImportLog(from fs.FS, log FoundLog, indexes bool) error {
 	if err := d.journal.revoke(tp); err != nil {
 		return err
 	}
+	if err := d.dropUnreplayed(tp); err != nil {
+		return err
+	}
 	if err := d.clearName(tp); err != nil {
 		return err
 	}

@@ -57,7 +57,7 @@ type dirJournal struct {
 	sealed *journalFile // waits for its logs to be flushed
 	spare  *journalFile // has no frames, and becomes the next active file
 
-	unreplayed map[topicPartition]bool // guarded by mu; see journal_unreplayed.go
+	unreplayed map[topicPartition]unreplayedLog // guarded by mu; see journal_unreplayed.go
 }
 
 // journalCursor is the position in a segment up to which a log is durable. A log without a cursor cannot use the

@@ -4,34 +4,49 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	"blumfeld/logstore/internal/journal"
 	"blumfeld/logstore/vfs"
+	"blumfeld/protocol/batch"
 )
 
 // maxJournalFileBytes limits the memory of a replay. It leaves room for the last frame of a full file, and for
 // revocations.
 const maxJournalFileBytes = 256 << 20
 
+// CorruptJournalFile is created in a log directory whose journal cannot be read. It outlasts the removal of the journal,
+// and means that a power loss may have lost even synced records. Whoever reports that loss removes the file.
+const CorruptJournalFile = "journal.corrupt"
+
 // replayJournal copies the journal's writes into the segment files, syncs those, and removes the journal. It runs after
 // the catalog is loaded and before any log is open. It can be interrupted at any point and repeated.
 func (d *Dir) replayJournal(entries []vfs.Entry) error {
-	err := d.replayJournalFiles(entries)
-	if err == nil {
-		err = d.retryUnreplayed(entries)
-	}
+	err := d.replayAll(entries)
 	if errors.Is(err, journal.ErrCorrupt) {
-		return fmt.Errorf("replay the journal: %w; to start without the records that only the journal has, "+
-			"move the journal-* files and any broker.durable file out of the directory", err)
+		marking := vfs.WriteFileAtomic(d.fs, d.path, d.file(CorruptJournalFile), nil)
+		return errors.Join(fmt.Errorf("replay the journal: %w; to start without the records that only the journal has, "+
+			"move the journal-* files out of the directory", err), marking)
 	}
 	if err != nil {
 		return fmt.Errorf("replay the journal: %w", err)
 	}
 	return nil
+}
+
+func (d *Dir) replayAll(entries []vfs.Entry) error {
+	if err := d.findUnreplayed(entries); err != nil {
+		return err
+	}
+	if err := d.replayJournalFiles(entries); err != nil {
+		return err
+	}
+	return d.retryUnreplayed()
 }
 
 func (d *Dir) replayJournalFiles(entries []vfs.Entry) error {
@@ -87,24 +102,26 @@ func (d *Dir) replayOrKeep(name string, writes []journal.Write) error {
 	if !ok {
 		return fmt.Errorf("%w: invalid log name %q", journal.ErrCorrupt, name)
 	}
-	found, err := d.replayLog(tp, writes)
-	if err != nil || found {
+	if _, ok := d.journal.unreplayedLog(tp); ok {
+		return nil // an interrupted replay has kept these writes, and those of any file that it has removed
+	}
+	complete, err := d.replayLog(tp, writes)
+	if err != nil || complete {
 		return err
 	}
 	return d.keepUnreplayed(tp, writes)
 }
 
-// replayLog applies the writes of one log, which all have the same topic ID. found is false if the log's files may be
-// elsewhere.
-func (d *Dir) replayLog(tp topicPartition, writes []journal.Write) (found bool, _ error) {
+// replayLog applies the writes of one log, which all have the same topic ID. complete reports whether each of them is
+// now in its segment, or was deleted on purpose.
+func (d *Dir) replayLog(tp topicPartition, writes []journal.Write) (complete bool, _ error) {
 	subdir := d.file(tp.name())
 	topicID, err := readPartitionMetadata(d.fs, path.Join(subdir, partitionMetadataFile))
 	if err != nil {
 		return false, err
 	}
 	// A missing ID is not proof of another log, and the loader deals with it.
-	identified := topicID != (uuid{})
-	if identified && topicID != writes[0].TopicID {
+	if topicID != (uuid{}) && topicID != writes[0].TopicID {
 		d.logger.Warn("not replaying the journal into a log of another topic", "log", tp.name())
 		return false, nil
 	}
@@ -118,12 +135,8 @@ func (d *Dir) replayLog(tp topicPartition, writes []journal.Write) (found bool, 
 			n++
 		}
 		d.forgetFingerprint(tp)
-		exists, err := d.replaySegment(fileName(subdir, writes[0].Base, logSuffix), writes[:n])
-		if err != nil {
+		if complete, err := d.replaySegment(subdir, writes[:n]); err != nil || !complete {
 			return false, err
-		}
-		if !exists && !identified { // otherwise retention has deleted the segment
-			return false, nil
 		}
 		writes = writes[n:]
 	}
@@ -139,10 +152,11 @@ func (d *Dir) forgetFingerprint(tp topicPartition) {
 	}
 }
 
-func (d *Dir) replaySegment(name string, writes []journal.Write) (exists bool, _ error) {
-	f, err := d.fs.Open(name)
+// replaySegment applies writes that all have the same base offset.
+func (d *Dir) replaySegment(subdir string, writes []journal.Write) (complete bool, _ error) {
+	f, err := d.fs.Open(fileName(subdir, writes[0].Base, logSuffix))
 	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
+		return d.segmentWasDeleted(subdir, writes[0].Base)
 	}
 	if err != nil {
 		return false, err
@@ -150,27 +164,79 @@ func (d *Dir) replaySegment(name string, writes []journal.Write) (exists bool, _
 	defer f.Close()
 	size, err := f.Size()
 	if err != nil {
-		return true, err
+		return false, err
 	}
 	for _, w := range writes {
 		if w.Position > size {
-			return true, fmt.Errorf("%w: it continues %s at position %d, but that file has only %d bytes",
-				journal.ErrCorrupt, name, w.Position, size)
+			return false, nil
 		}
-		if err := writeIfDifferent(f, w); err != nil {
-			return true, err
+		if applied, err := applyWrite(f, size, w); err != nil || !applied {
+			return false, err
 		}
 		size = max(size, w.Position+int64(len(w.Data)))
 	}
 	return true, syncFile(f)
 }
 
-// writeIfDifferent avoids overwriting what has survived, which needs free space on a copy-on-write file system.
-func writeIfDifferent(f vfs.File, w journal.Write) error {
-	current := make([]byte, len(w.Data))
-	if _, err := f.ReadAt(current, w.Position); err == nil && bytes.Equal(current, w.Data) {
-		return nil
+// segmentWasDeleted looks for what retention leaves behind: the renamed file, or a later segment.
+func (d *Dir) segmentWasDeleted(subdir string, base int64) (bool, error) {
+	entries, err := d.fs.ReadDir(subdir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
 	}
-	_, err := f.WriteAt(w.Data, w.Position)
-	return err
+	return slices.ContainsFunc(entries, func(e vfs.Entry) bool {
+		other, isSegment := parseFileName(strings.TrimSuffix(e.Name, deletedSuffix), logSuffix)
+		return isSegment && other >= base
+	}), err
+}
+
+// applyWrite writes to a segment file of the given size, unless that would destroy later records.
+func applyWrite(f vfs.File, size int64, w journal.Write) (applied bool, _ error) {
+	current := make([]byte, len(w.Data))
+	n, err := f.ReadAt(current, w.Position)
+	if err != nil && !errors.Is(err, io.EOF) {
+		n = 0 // overwriting can repair an unreadable sector
+	}
+	if bytes.Equal(current[:n], w.Data) {
+		return true, nil // overwriting would need free space on a copy-on-write file system
+	}
+	if wasReplaced(f, size, w, current[:n]) {
+		return false, nil
+	}
+	_, err = f.WriteAt(w.Data, w.Position)
+	return true, err
+}
+
+// wasReplaced reports whether a valid batch of a later leader epoch has taken the place of one of the write's batches.
+// That happens only if the log was used without replay: in another directory, or by a version that has no journal.
+func wasReplaced(f vfs.File, size int64, w journal.Write, current []byte) bool {
+	position, rest := w.Position, w.Data
+	for {
+		ours, after, err := batch.Next(rest)
+		if err != nil {
+			return false
+		}
+		if !bytes.HasPrefix(current, ours) {
+			theirs, ok := validBatchAt(f, size, position)
+			return ok && theirs.BaseOffset() == ours.BaseOffset() && theirs.LeaderEpoch() > ours.LeaderEpoch()
+		}
+		position += int64(len(ours))
+		current, rest = current[len(ours):], after
+	}
+}
+
+func validBatchAt(f vfs.File, size, position int64) (batch.Batch, bool) {
+	header := make([]byte, batch.HeaderSize)
+	if _, err := f.ReadAt(header, position); err != nil {
+		return nil, false
+	}
+	n, err := batch.SizeOf(header)
+	if err != nil || int64(n) > size-position {
+		return nil, false
+	}
+	b := make(batch.Batch, n)
+	if _, err := f.ReadAt(b, position); err != nil {
+		return nil, false
+	}
+	return b, b.Validate() == nil
 }

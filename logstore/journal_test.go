@@ -312,6 +312,15 @@ func keptFiles(mem *vfs.Mem) (names []string) {
 	return names
 }
 
+func wantShortfall(t *testing.T, d *Dir) {
+	t.Helper()
+	_, err := d.OpenWhole("t", 0, testTopicID, DefaultConfig())
+	_, isShortfall := errors.AsType[*Shortfall](err)
+	if _, end := d.Flushed("t", 0); !isShortfall || end != 3 {
+		t.Fatalf("OpenWhole returned %v, and the log is durable up to %d; want a shortfall before offset 3", err, end)
+	}
+}
+
 // A log that is away during the first startup after a power loss still gets its records later.
 func TestMovedLogIsReplayed(t *testing.T) {
 	runWithoutLog := func(mem *vfs.Mem) {
@@ -332,14 +341,18 @@ func TestMovedLogIsReplayed(t *testing.T) {
 		}, []string{"/data"}},
 		"mounted later": {func(mem *vfs.Mem) {
 			must(t, mem.Mkdir("/data/t-0"))
-			runWithoutLog(mem)
+			for range 2 {
+				dirs, stop := startWith(t, mem, "/data")
+				wantShortfall(t, dirs[0])
+				stop()
+			}
 			moveLog(t, mem, "/other", "/data")
 		}, []string{"/data"}},
 	} {
 		f := newJournalFixture(t)
-		f.append(f.log(0), 1, "a", "b")
-		must(t, f.dir.Checkpoint())
-		f.append(f.log(0), 1, "c")
+		l := f.log(0)
+		must(t, f.dir.Checkpoint()) // the manifest lists no flushed record
+		f.append(l, 1, "a", "b", "c")
 		for seed := range uint64(20) {
 			mem := f.mem.CrashClone(rand.New(rand.NewPCG(seed, 0)))
 			moveLog(t, mem, "/data", "/other")
@@ -382,16 +395,77 @@ func TestUnreplayedWritesAreDropped(t *testing.T) {
 	}
 }
 
-func TestReplayRejectsShortSegment(t *testing.T) {
+// A segment that has lost synced bytes affects only its own log, which an operator can still restore.
+func TestReplayIntoShortSegment(t *testing.T) {
 	f := newJournalFixture(t)
-	f.append(f.log(0), 1, "a", "b")
+	l, other := f.log(0), f.log(1)
+	must(t, f.dir.Checkpoint())
+	name := fileName("/data/t-0", 0, logSuffix)
+	f.append(l, 1, "a")
+	backup := sure(vfs.ReadFile(f.mem, name, 1<<20))
+	f.append(l, 1, "b", "c")
+	f.append(other, 1, "x", "y")
+	mem := f.mem.Clone()
+	must(t, vfs.ReplaceFile(mem, name, nil))
+	must(t, f.open(mem))
+	wantShortfall(t, f.dir)
+	f.afterPowerLoss(1, "x", "y")
+
+	must(t, vfs.WriteFileAtomic(mem, "/data/t-0", name, backup))
+	f.afterPowerLoss(0, "a", "b", "c")
+}
+
+// Replay must not overwrite what a log has received while the journal was ignored, for example by an older version.
+func TestReplayKeepsLaterRecords(t *testing.T) {
+	f := newJournalFixture(t)
+	l := f.log(0)
+	must(t, f.dir.Checkpoint())
+	f.append(l, 1, "a", "b", "lost")
+	name := f.journalFiles()[0]
+	ignored := sure(vfs.ReadFile(f.mem, name, maxJournalFileBytes))
+	must(t, l.TruncateTo(2))
+	f.dir.journal.enabled.Store(false)
+	f.append(l, 2, "a later record")
 	killed := f.mem.Clone()
-	must(t, sure(killed.Open(fileName("/data/t-0", 0, logSuffix))).Truncate(10))
-	for range 2 { // the first attempt must keep the journal
-		if err := f.open(killed); !errors.Is(err, journal.ErrCorrupt) {
-			t.Errorf("OpenDir returned %v, want a corrupt journal", err)
-		}
+	must(t, vfs.ReplaceFile(killed, name, ignored))
+
+	must(t, f.open(killed))
+	wantShortfall(t, f.dir)
+	if got := values(t, f.log(0), 0); !slices.Equal(got, []string{"a", "b", "a later record"}) {
+		t.Errorf("after accepting the loss, the log has %q", got)
 	}
+}
+
+// A replay that is interrupted between the removals of two journal files keeps the writes of both.
+func TestUnreplayedWritesSurviveInterruption(t *testing.T) {
+	f := newJournalFixture(t)
+	l := f.log(0)
+	must(t, f.dir.Checkpoint())
+	f.append(l, 1, "a")
+	flushed := f.mem.Clone()
+	f.append(l, 1, "b")
+	f.dir.journal.seal(f.dir.journal.active)
+	f.append(l, 1, "c")
+
+	replaying := &journalFixture{t: t, clk: f.clk, cfg: f.cfg, mem: f.mem.Clone()}
+	must(t, replaying.mem.RemoveAll("/data/t-0"))
+	replaying.inject = func(op vfs.Op) error {
+		if !op.Mutates() {
+			return nil
+		}
+		after := &journalFixture{t: t, clk: f.clk, cfg: f.cfg}
+		must(t, after.open(replaying.mem.Clone()))
+		must(t, after.mem.Mkdir("/data/t-0"))
+		for _, e := range sure(flushed.ReadDir("/data/t-0")) {
+			name := "/data/t-0/" + e.Name
+			must(t, vfs.WriteFileAtomic(after.mem, "/data/t-0", name, sure(vfs.ReadFile(flushed, name, 1<<20))))
+		}
+		must(t, after.mem.SyncDir("/data"))
+		after.afterPowerLoss(0, "a", "b", "c")
+		return nil
+	}
+	must(t, replaying.open(replaying.mem))
+	replaying.inject = nil
 }
 
 func TestOnlyOrdinaryLogsUseJournal(t *testing.T) {
@@ -497,6 +571,7 @@ func TestCorruptJournalIsRejected(t *testing.T) {
 	}
 	must(t, killed.Remove(name))
 	must(t, f.open(killed))
+	sure(killed.Stat("/data/" + CorruptJournalFile))
 	if got := values(t, f.log(0), 0); len(got) != 3 {
 		t.Errorf("without the journal, the log has %q", got)
 	}

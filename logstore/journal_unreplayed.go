@@ -12,11 +12,18 @@ import (
 	"blumfeld/logstore/vfs"
 )
 
-// A partition directory can be missing during replay because an operator has moved it, or because it is not mounted.
-// The journal may have the only copy of its last records, so they are kept in a file of their own, as a single frame.
-// That file is removed when the log is found, when another log takes its name, or when the manifest no longer has it.
+// Replay cannot apply a log's writes if its files were moved, are not mounted, have lost synced bytes, or have later
+// records in their place. The journal may have the only copy, so the writes are kept in a file of their own, as a
+// single frame. While that file exists, the log has a Shortfall. It is removed once a later startup has replayed it,
+// another log has taken the name, the loss was accepted, or the manifest no longer has the log.
 
 const unreplayedSuffix = ".unreplayed"
+
+// unreplayedLog describes the file of one log.
+type unreplayedLog struct {
+	topicID [16]byte
+	end     int64 // offset after the last record
+}
 
 // unreplayedFile returns the path and salt of a log's file. The log's name can be too long for a suffix.
 func (d *Dir) unreplayedFile(tp topicPartition) (string, journal.Salt) {
@@ -25,7 +32,7 @@ func (d *Dir) unreplayedFile(tp topicPartition) (string, journal.Salt) {
 	return d.file(salt.FileName() + unreplayedSuffix), salt
 }
 
-// keepUnreplayed durably saves the writes of a missing log, unless the log was deleted.
+// keepUnreplayed durably saves the writes of a log, unless the log was deleted.
 func (d *Dir) keepUnreplayed(tp topicPartition, writes []journal.Write) error {
 	if !d.expects(tp, writes[0].TopicID) {
 		return nil
@@ -38,20 +45,23 @@ func (d *Dir) keepUnreplayed(tp topicPartition, writes []journal.Write) error {
 		})
 	}
 	name, salt := d.unreplayedFile(tp)
-	d.journal.rememberUnreplayed(tp)
+	d.journal.setUnreplayed(tp, writes)
 	return vfs.WriteFileAtomic(d.fs, d.path, name, frame.Encode(journal.Stamp{Salt: salt}))
 }
 
-// expects reports whether the manifest has a log. After a crash, it can still have a deleted one.
+// expects reports whether a log may belong in this directory. After a crash, the manifest can still have a deleted one.
 func (d *Dir) expects(tp topicPartition, topicID [16]byte) bool {
+	if d.Rebuilt() {
+		return true
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	r := d.catalog.get(tp)
 	return r.ExpectedTopicID == topicID || describes(r.Log, FoundLog{TopicID: topicID})
 }
 
-// retryUnreplayed replays the kept writes of the logs that are back, and remembers the others.
-func (d *Dir) retryUnreplayed(entries []vfs.Entry) error {
+// findUnreplayed loads the list of files that earlier startups have kept.
+func (d *Dir) findUnreplayed(entries []vfs.Entry) error {
 	for _, e := range entries {
 		base, hasSuffix := strings.CutSuffix(e.Name, unreplayedSuffix)
 		salt, ok := journal.ParseFileName(base)
@@ -62,43 +72,9 @@ func (d *Dir) retryUnreplayed(entries []vfs.Entry) error {
 		if err != nil {
 			return err
 		}
-		d.journal.rememberUnreplayed(tp)
-		if d.expects(tp, writes[0].TopicID) {
-			err = d.replayKept(d, tp, writes)
-		} else {
-			err = d.dropUnreplayed(tp)
-		}
-		if err != nil {
-			return err
-		}
+		d.journal.setUnreplayed(tp, writes)
 	}
 	return nil
-}
-
-// adoptUnreplayed replays what another directory has kept for a log that is now in d.
-func (d *Dir) adoptUnreplayed(from *Dir, tp topicPartition) error {
-	if !from.hasUnreplayed(tp) {
-		return nil
-	}
-	_, writes, err := from.readUnreplayed(from.unreplayedFile(tp))
-	if err != nil {
-		return err
-	}
-	return d.replayKept(from, tp, writes)
-}
-
-// replayKept applies writes from a file of the directory from, and removes that file if the log is in d.
-func (d *Dir) replayKept(from *Dir, tp topicPartition, writes []journal.Write) error {
-	found, err := d.replayLog(tp, writes)
-	if err != nil || !found {
-		return err
-	}
-	// The log was not recovered after its crash, even if the directory has been closed cleanly since.
-	d.cleanShutdown = false
-	if err := d.removeCleanShutdownFile(); err != nil {
-		return err
-	}
-	return from.dropUnreplayed(tp)
 }
 
 func (d *Dir) readUnreplayed(name string, salt journal.Salt) (topicPartition, []journal.Write, error) {
@@ -119,15 +95,65 @@ func (d *Dir) readUnreplayed(name string, salt journal.Salt) (topicPartition, []
 	return topicPartition{}, nil, fmt.Errorf("%w: %s has no valid frame", journal.ErrCorrupt, name)
 }
 
-func (d *Dir) hasUnreplayed(tp topicPartition) bool {
-	d.journal.mu.Lock()
-	defer d.journal.mu.Unlock()
-	return d.journal.unreplayed[tp]
+// retryUnreplayed replays the kept writes of the logs that are back.
+func (d *Dir) retryUnreplayed() error {
+	for _, tp := range d.journal.unreplayedLogs() {
+		kept, _ := d.journal.unreplayedLog(tp)
+		var err error
+		if !d.expects(tp, kept.topicID) {
+			err = d.dropUnreplayed(tp)
+		} else {
+			err = d.replayUnreplayed(d, tp)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replayUnreplayed applies the writes that the directory from has kept, if any, to the log in d. If they still do not
+// fit, d keeps them.
+func (d *Dir) replayUnreplayed(from *Dir, tp topicPartition) error {
+	if _, ok := from.journal.unreplayedLog(tp); !ok {
+		return nil
+	}
+	_, writes, err := from.readUnreplayed(from.unreplayedFile(tp))
+	if err != nil {
+		return err
+	}
+	complete, err := d.replayLog(tp, writes)
+	if err != nil || (!complete && from == d) {
+		return err
+	}
+	if !complete {
+		if err := d.keepUnreplayed(tp, writes); err != nil {
+			return err
+		}
+	}
+	// The log was not recovered after its crash, even if the directory has been closed cleanly since.
+	d.cleanShutdown = false
+	if err := d.removeCleanShutdownFile(); err != nil {
+		return err
+	}
+	return from.dropUnreplayed(tp)
+}
+
+// checkUnreplayed returns a Shortfall for a strict load of a log with kept writes. Any other load gives them up.
+func (l *loader) checkUnreplayed() error {
+	kept, ok := l.dir.journal.unreplayedLog(l.tp)
+	if !ok || !l.strict || kept.topicID != l.topicID {
+		return l.dir.dropUnreplayed(l.tp)
+	}
+	return &Shortfall{
+		Prefix: true,
+		Reason: fmt.Sprintf("the log in %s is missing synced records before offset %d", l.path, kept.end),
+	}
 }
 
 // dropUnreplayed durably removes the kept writes of a log, if it has any.
 func (d *Dir) dropUnreplayed(tp topicPartition) error {
-	if !d.hasUnreplayed(tp) {
+	if _, ok := d.journal.unreplayedLog(tp); !ok {
 		return nil
 	}
 	name, _ := d.unreplayedFile(tp)
@@ -143,24 +169,33 @@ func (d *Dir) dropUnreplayed(tp topicPartition) error {
 	return nil
 }
 
-// rememberUnreplayed records that a log has a file of kept writes.
-func (j *dirJournal) rememberUnreplayed(tp topicPartition) {
+func (d *Dir) warnOfUnreplayed() {
+	for _, tp := range d.journal.unreplayedLogs() {
+		name, _ := d.unreplayedFile(tp)
+		d.logger.Warn("keeping the last records of a missing or incomplete log; remove the file if the partition "+
+			"was deleted", "log", tp.name(), "file", name)
+	}
+}
+
+func (j *dirJournal) setUnreplayed(tp topicPartition, writes []journal.Write) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.unreplayed == nil {
-		j.unreplayed = make(map[topicPartition]bool)
+		j.unreplayed = make(map[topicPartition]unreplayedLog)
 	}
-	j.unreplayed[tp] = true
+	last := writes[len(writes)-1]
+	j.unreplayed[tp] = unreplayedLog{topicID: last.TopicID, end: last.End}
 }
 
-// warnOfUnreplayed names the logs that are still missing.
-func (d *Dir) warnOfUnreplayed() {
-	d.journal.mu.Lock()
-	logs := slices.SortedFunc(maps.Keys(d.journal.unreplayed), topicPartition.compare)
-	d.journal.mu.Unlock()
-	for _, tp := range logs {
-		name, _ := d.unreplayedFile(tp)
-		d.logger.Warn("keeping the last records of a missing partition directory; remove the file if the partition "+
-			"was deleted", "log", tp.name(), "file", name)
-	}
+func (j *dirJournal) unreplayedLog(tp topicPartition) (unreplayedLog, bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	kept, ok := j.unreplayed[tp]
+	return kept, ok
+}
+
+func (j *dirJournal) unreplayedLogs() []topicPartition {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(j.unreplayed), topicPartition.compare)
 }

@@ -41,7 +41,7 @@ func (l *loader) load(clean bool) error {
 	if err != nil && !isNew {
 		return err
 	}
-	if err := l.dir.dropUnreplayed(l.tp); err != nil {
+	if err := l.checkUnreplayed(); err != nil {
 		return err
 	}
 	if isNew {

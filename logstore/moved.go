@@ -10,7 +10,8 @@ import (
 
 // AdoptMoved finds logs that an operator moved between these directories and transfers their manifest entries. Without
 // its entry, a log would lose its start offset, high watermark, cleaner offset and lineage, and missing segments would
-// go undetected. It must be called before any log is opened. A directory that cannot be read goes offline.
+// go undetected. It also replays their journaled writes. It must be called before any log is opened.
+// A directory that cannot be read goes offline.
 func AdoptMoved(dirs []*Dir) {
 	for _, from := range dirs {
 		if len(dirs) > 1 {
@@ -82,7 +83,7 @@ func (d *Dir) adopt(from *Dir, orphans []topicPartition) {
 		}
 	}
 	for _, tp := range moved {
-		if err := d.adoptUnreplayed(from, tp); err != nil {
+		if err := d.replayUnreplayed(from, tp); err != nil {
 			d.fail(err)
 			return
 		}

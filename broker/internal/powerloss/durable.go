@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"blumfeld/logstore"
 	"blumfeld/logstore/vfs"
 )
 
@@ -36,5 +37,19 @@ func (s *Start) unmarkDurable(dir string) {
 	if err != nil {
 		s.o.Logger.Error("failed to record that the broker is not durable, so a power loss can go undetected",
 			"dir", dir, "err", err)
+	}
+}
+
+// hadCorruptJournal reports whether the directory was started without its journal, so that even synced records may be
+// lost.
+func (s *Start) hadCorruptJournal(dir string) bool {
+	_, err := s.o.FS.Stat(filepath.Join(dir, logstore.CorruptJournalFile))
+	return err == nil
+}
+
+// clearCorruptJournal needs no sync, because a leftover file only makes the next report too cautious.
+func (s *Start) clearCorruptJournal(dir string) {
+	if err := s.o.FS.Remove(filepath.Join(dir, logstore.CorruptJournalFile)); err != nil {
+		s.o.Logger.Warn("failed to remove the marker file of a corrupt journal", "dir", dir, "err", err)
 	}
 }

@@ -16,7 +16,8 @@ type loss struct {
 }
 
 // newLoss describes a power loss that has ended the current leader epochs.
-func newLoss(o Options) loss {
+func (s *Start) newLoss() loss {
+	o := s.o
 	l := loss{Exposed: make(map[string]map[int32]int32), Commits: make(map[int32]int32)}
 	for t := range o.Image().Topics() {
 		epochs := make(map[int32]int32)
@@ -29,7 +30,8 @@ func newLoss(o Options) loss {
 		if t.Name == metadata.ConsumerOffsetsTopic {
 			l.Commits = epochs
 		}
-		if t.Name != metadata.TransactionStateTopic && o.FlushMessages(t) != 1 { // transactions are in the store
+		survives := o.FlushMessages(t) == 1 && len(s.corrupt) == 0
+		if t.Name != metadata.TransactionStateTopic && !survives { // transactions are in the store
 			l.Exposed[hex.EncodeToString(t.ID[:])] = epochs
 		}
 	}

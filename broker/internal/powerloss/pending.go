@@ -28,12 +28,12 @@ func (s *Start) loadPending(dir string, lost bool) {
 		s.o.Logger.Error("failed to check for a pending rewind of committed offsets", "dir", dir, "err", err)
 		s.inexact = true
 		if lost {
-			s.losses = append(s.losses, newLoss(s.o))
+			s.losses = append(s.losses, s.newLoss())
 		}
 		return // the file can have an earlier loss, so it must be neither replaced nor removed
 	}
 	if lost {
-		losses = append(losses, newLoss(s.o))
+		losses = append(losses, s.newLoss())
 		s.savePending(dir, losses)
 	}
 	if len(losses) > 0 {

@@ -46,6 +46,7 @@ type Start struct {
 	at       time.Time
 	outdated []string // directories that lack the current boot id
 	unmarked []string // directories that need a durableFile
+	corrupt  []string // directories whose journal was corrupt
 	pending  []string // directories with a pendingFile
 	losses   []loss
 	inexact  bool        // the leader epochs of a loss are unknown, so a rewind can miss offsets
@@ -69,11 +70,15 @@ func Detect(o Options) *Start {
 		}
 		firstRun := errors.Is(err, fs.ErrNotExist) // new directories and older versions have no file
 		wasDurable := s.wasDurable(d.Path())
-		lost := outdated && !firstRun && !d.HadCleanShutdown() && !wasDurable
+		journalLost := s.hadCorruptJournal(d.Path())
+		if journalLost {
+			s.corrupt = append(s.corrupt, d.Path())
+		}
+		lost := outdated && !firstRun && !d.HadCleanShutdown() && (!wasDurable || journalLost)
 		if o.SingleNode {
 			s.loadPending(d.Path(), lost)
 		} else if lost {
-			s.losses = []loss{newLoss(o)}
+			s.losses = []loss{s.newLoss()}
 		}
 
 		allOnDisk := outdated || d.HadCleanShutdown() // a killed broker leaves records in the page cache
@@ -104,6 +109,9 @@ func (s *Start) SaveBootID() {
 	}
 	for _, dir := range s.unmarked {
 		s.markDurable(dir)
+	}
+	for _, dir := range s.corrupt {
+		s.clearCorruptJournal(dir)
 	}
 }
 

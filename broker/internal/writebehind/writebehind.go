@@ -202,6 +202,8 @@ type file struct {
 	d     *Disk
 	shift int64
 
+	lastEnd atomic.Int64 // of the last range that was added to the backlog
+
 	// Disk.mu guards these fields.
 	from, to int64
 	queued   bool
@@ -222,9 +224,16 @@ func (f *file) whole(size, step int64) int64 {
 func (f *file) WriteAt(p []byte, off int64) (int, error) {
 	n, err := f.starter.WriteAt(p, off)
 	current := f.d.stepAfter(int64(n))
-	if to := f.whole(off+int64(n), current); to > f.whole(off, current) {
-		f.d.add(f, f.whole(off, step), to) // the longer step includes what was written before the disk was synced often
+	to := f.whole(off+int64(n), current)
+	if to <= f.whole(off, current) {
+		return n, err
 	}
+	// The step may have changed, so continue where the last range ended, unless the file was truncated or reopened.
+	from := f.whole(off, step)
+	if last := f.lastEnd.Swap(to); last <= off {
+		from = max(from, last)
+	}
+	f.d.add(f, from, to)
 	return n, err
 }
 

@@ -98,15 +98,11 @@ func (f *pages) StartWriteback(off, n int64) {
 	}
 	f.k.mu.Lock()
 	defer f.k.mu.Unlock()
-	// A range may repeat clean pages of the current step, which costs no I/O.
-	if off > f.started || off <= f.started-2*step || off+n > f.size || n <= 0 || n > 1<<20 || n%4096 != 0 {
+	if off != f.started || off+n > f.size || n <= 0 || n > 1<<20 || n%4096 != 0 {
 		f.k.t.Errorf("%d bytes at %d of a file with %d bytes, of which the disk has %d", n, off, f.size, f.started)
 	}
-	dirty := max(off+n-f.started, 0)
-	f.started += dirty
-	f.k.calls++
-	f.k.bytes += dirty
-	f.k.cached += dirty
+	f.started, f.k.calls, f.k.bytes = off+n, f.k.calls+1, f.k.bytes+n
+	f.k.cached += n
 }
 
 func withFiles(t *testing.T, n int, test func(*testing.T, *kernel, *Disk, []vfs.File)) {

@@ -3,10 +3,15 @@
 package bubble
 
 import (
+	"path"
 	"slices"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"blumfeld/integration/wait"
+	"blumfeld/logstore"
+	"blumfeld/logstore/vfs"
 )
 
 const durableProperty = "blumfeld.durable=true"
@@ -40,6 +45,28 @@ func TestRestartNoteFollowsPreviousRun(t *testing.T) {
 				c.wantRestartNote(topic + "-0 on broker 1")
 			}
 		}
+	})
+}
+
+// Without its journal, a log directory can lose even the records of a durable broker or of a synced topic.
+func TestRestartNoteAfterCorruptJournal(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := startBooted(t, newDurableNode, 1)
+		c.AlterConfig(c.Admin, kmsg.ConfigResourceTypeTopic, topic, "flush.messages", "1")
+		c.writeEach(1, 1)
+		c.cutKeepingLeast(0, topic)
+		marker := path.Join(dataDir, logstore.CorruptJournalFile)
+		if err := vfs.WriteFileAtomic(c.node[0].disk, dataDir, marker, nil); err != nil {
+			t.Fatal(err)
+		}
+		c.newBootID(0)
+		c.Start(0)
+		c.wantRestartNote(topic + "-0 on broker 1")
+
+		c.Stop(0)
+		c.Start(0)
+		c.loseUnflushed(0, topic)
+		c.wantRestartNote()
 	})
 }
 
