@@ -20,7 +20,7 @@ import (
 // revocations.
 const maxJournalFileBytes = 256 << 20
 
-// CorruptJournalFile is created in a log directory whose journal cannot be read. It outlasts the removal of the journal,
+// CorruptJournalFile is created in a log directory whose journal cannot be read. It outlasts the journal's removal,
 // and means that a power loss may have lost even synced records. Whoever reports that loss removes the file.
 const CorruptJournalFile = "journal.corrupt"
 
@@ -30,8 +30,9 @@ func (d *Dir) replayJournal(entries []vfs.Entry) error {
 	err := d.replayAll(entries)
 	if errors.Is(err, journal.ErrCorrupt) {
 		marking := vfs.WriteFileAtomic(d.fs, d.path, d.file(CorruptJournalFile), nil)
-		return errors.Join(fmt.Errorf("replay the journal: %w; to start without the records that only the journal has, "+
-			"move the journal-* files out of the directory", err), marking)
+		err = fmt.Errorf("%w; to start without the records that only the journal has, "+
+			"move the journal-* files out of the directory", err)
+		err = errors.Join(err, marking)
 	}
 	if err != nil {
 		return fmt.Errorf("replay the journal: %w", err)
