@@ -71,7 +71,9 @@ func (d *Dir) replayJournalFiles(entries []vfs.Entry) error {
 		}
 	}
 	logs := slices.Sorted(maps.Keys(contents.Writes))
-	err := d.inParallel(len(logs), func(i int) error { return d.replayOrKeep(logs[i], contents.Writes[logs[i]]) })
+	err := d.inParallel(len(logs), func(i int) error {
+		return d.replayOrKeep(logs[i], contents.Writes[logs[i]], entries)
+	})
 	if err != nil {
 		return err
 	}
@@ -98,7 +100,7 @@ func (d *Dir) readJournal(salts []journal.Salt) (journal.Contents, error) {
 	return journal.Read(files)
 }
 
-func (d *Dir) replayOrKeep(name string, writes []journal.Write) error {
+func (d *Dir) replayOrKeep(name string, writes []journal.Write, entries []vfs.Entry) error {
 	tp, ok := parseLogName(name)
 	if !ok {
 		return fmt.Errorf("%w: invalid log name %q", journal.ErrCorrupt, name)
@@ -107,7 +109,7 @@ func (d *Dir) replayOrKeep(name string, writes []journal.Write) error {
 		return nil // an interrupted replay has kept these writes, and those of any file that it has removed
 	}
 	complete, err := d.replayLog(tp, writes)
-	if err != nil || complete {
+	if err != nil || complete || d.wasDeleted(tp, writes[0].TopicID, entries) {
 		return err
 	}
 	return d.keepUnreplayed(tp, writes)

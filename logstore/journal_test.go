@@ -372,7 +372,9 @@ func TestUnreplayedWritesAreDropped(t *testing.T) {
 		change func(f *journalFixture)
 		want   []string
 	}{
-		"a new log takes the name": {func(f *journalFixture) { f.append(f.log(0), 1, "x") }, []string{"x"}},
+		"a new log takes the name": {func(f *journalFixture) {
+			f.append(sure(f.dir.OpenWhole("t", 0, testTopicID, f.cfg)), 1, "x")
+		}, []string{"x"}},
 		"the log is forgotten": {func(f *journalFixture) {
 			f.dir.Forget("t", 0)
 			must(t, f.dir.Checkpoint())
@@ -392,6 +394,19 @@ func TestUnreplayedWritesAreDropped(t *testing.T) {
 		if got := values(t, f.log(0), 0); !slices.Equal(got, c.want) || len(keptFiles(f.mem)) > 0 {
 			t.Errorf("%s: the log has %q, and %v remains", name, got, keptFiles(f.mem))
 		}
+	}
+}
+
+func TestDeletedLogIsNotKept(t *testing.T) {
+	f := newJournalFixture(t)
+	f.cfg.FileDeleteDelayMs = 60_000
+	l := f.log(0)
+	must(t, f.dir.Checkpoint())
+	f.append(l, 1, "a", "b")
+	must(t, f.dir.Delete(l))
+	must(t, f.open(f.mem.Clone()))
+	if files := keptFiles(f.mem); len(files) > 0 {
+		t.Errorf("replay kept %v", files)
 	}
 }
 

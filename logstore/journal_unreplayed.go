@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -60,6 +61,20 @@ func (d *Dir) expects(tp topicPartition, topicID [16]byte) bool {
 	return r.ExpectedTopicID == topicID || describes(r.Log, FoundLog{TopicID: topicID})
 }
 
+// wasDeleted reports whether the entries of the log directory show that a missing log was deleted.
+func (d *Dir) wasDeleted(tp topicPartition, topicID [16]byte, entries []vfs.Entry) bool {
+	if slices.ContainsFunc(entries, func(e vfs.Entry) bool { return e.Name == tp.name() }) {
+		return false // any deleted directory belongs to an earlier log
+	}
+	return slices.ContainsFunc(entries, func(e vfs.Entry) bool {
+		if !strings.HasSuffix(e.Name, deleteDirSuffix) || !strings.HasPrefix(e.Name, tp.name()+".") {
+			return false
+		}
+		id, err := readPartitionMetadata(d.fs, path.Join(d.file(e.Name), partitionMetadataFile))
+		return err == nil && id == topicID
+	})
+}
+
 // findUnreplayed loads the list of files that earlier startups have kept.
 func (d *Dir) findUnreplayed(entries []vfs.Entry) error {
 	for _, e := range entries {
@@ -99,44 +114,48 @@ func (d *Dir) readUnreplayed(name string, salt journal.Salt) (topicPartition, []
 func (d *Dir) retryUnreplayed() error {
 	for _, tp := range d.journal.unreplayedLogs() {
 		kept, _ := d.journal.unreplayedLog(tp)
-		var err error
-		if !d.expects(tp, kept.topicID) {
-			err = d.dropUnreplayed(tp)
-		} else {
-			err = d.replayUnreplayed(d, tp)
+		if d.expects(tp, kept.topicID) {
+			left, err := d.replayUnreplayed(d, tp)
+			if err != nil {
+				return err
+			}
+			if len(left) > 0 {
+				continue
+			}
 		}
-		if err != nil {
+		if err := d.dropUnreplayed(tp); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// replayUnreplayed applies the writes that the directory from has kept, if any, to the log in d. If they still do not
-// fit, d keeps them.
-func (d *Dir) replayUnreplayed(from *Dir, tp topicPartition) error {
+// adoptUnreplayed replays or keeps the writes that another directory has kept for a log that is now in d.
+func (d *Dir) adoptUnreplayed(from *Dir, tp topicPartition) error {
 	if _, ok := from.journal.unreplayedLog(tp); !ok {
 		return nil
 	}
+	left, err := d.replayUnreplayed(from, tp)
+	if err != nil || len(left) == 0 {
+		return err
+	}
+	return d.keepUnreplayed(tp, left)
+}
+
+// replayUnreplayed applies the writes that the directory from has kept to the log in d. It returns them if they still
+// do not fit.
+func (d *Dir) replayUnreplayed(from *Dir, tp topicPartition) (left []journal.Write, _ error) {
 	_, writes, err := from.readUnreplayed(from.unreplayedFile(tp))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	complete, err := d.replayLog(tp, writes)
-	if err != nil || (!complete && from == d) {
-		return err
-	}
-	if !complete {
-		if err := d.keepUnreplayed(tp, writes); err != nil {
-			return err
-		}
+	if err != nil || !complete {
+		return writes, err
 	}
 	// The log was not recovered after its crash, even if the directory has been closed cleanly since.
 	d.cleanShutdown = false
-	if err := d.removeCleanShutdownFile(); err != nil {
-		return err
-	}
-	return from.dropUnreplayed(tp)
+	return nil, d.removeCleanShutdownFile()
 }
 
 // checkUnreplayed returns a Shortfall for a strict load of a log with kept writes. Any other load gives them up.

@@ -37,15 +37,17 @@ func (l *loader) load(clean bool) error {
 		return err
 	}
 	f, err := l.scanDir(l.dir.entry(l.tp), clean)
-	isNew := errors.Is(err, errNoPartitionDir)
-	if err != nil && !isNew {
+	if errors.Is(err, errNoPartitionDir) {
+		if err := l.dir.dropUnreplayed(l.tp); err != nil {
+			return err
+		}
+		return l.create()
+	}
+	if err != nil {
 		return err
 	}
 	if err := l.checkUnreplayed(); err != nil {
 		return err
-	}
-	if isNew {
-		return l.create()
 	}
 	if err := l.loadSegments(f); err != nil {
 		return err

@@ -83,7 +83,7 @@ func (d *Dir) adopt(from *Dir, orphans []topicPartition) {
 		}
 	}
 	for _, tp := range moved {
-		if err := d.replayUnreplayed(from, tp); err != nil {
+		if err := d.adoptUnreplayed(from, tp); err != nil {
 			d.fail(err)
 			return
 		}
@@ -99,6 +99,7 @@ func (d *Dir) adopt(from *Dir, orphans []topicPartition) {
 	}
 	for _, tp := range moved {
 		from.Forget(tp.topic, tp.partition)
+		_ = from.dropUnreplayed(tp) // otherwise the next startup does, because the log is forgotten
 	}
 	if err := from.Checkpoint(); err != nil {
 		from.logger.Warn("failed to remove the state of moved logs", "err", err)
