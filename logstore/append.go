@@ -79,6 +79,9 @@ func (l *Log) writeAsLeader(a *leaderAppend) (AppendInfo, error) {
 		return a.info, err
 	}
 	a.info.FlushDue = l.flushDue(a.cfg, a.info.LastOffset+1)
+	if a.info.FlushDue {
+		l.queueForJournal()
+	}
 	return a.info, nil
 }
 

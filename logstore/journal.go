@@ -2,6 +2,7 @@ package logstore
 
 import (
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -43,15 +44,14 @@ type dirJournal struct {
 	dir     *Dir
 	enabled atomic.Bool
 	limits  journalLimits
-	commits groupCommit
+	commits journalQueue
 	running *journalCheckpoint // used only by the worker; nil if there is none
 
 	writeMu sync.Mutex // held while a frame is built, written and synced
 	frame   journal.Frame
 	next    journal.Stamp // of the next frame
 
-	mu      sync.Mutex // guards the fields below and journalFile.logs; never held during I/O
-	waiting []*Log     // for the next commit
+	mu sync.Mutex // guards the fields below and journalFile.logs; never held during I/O
 	// At most two of these files exist. Changing active also requires writeMu.
 	active *journalFile // receives new frames
 	sealed *journalFile // waits for its logs to be flushed
@@ -114,14 +114,41 @@ func (l *Log) fitsJournal() bool {
 	return size-c.pos <= maxJournalWrite
 }
 
-// sync tries to make the current records of the logs durable. Concurrent callers share a frame. The caller holds a
-// reference to each log, and must check the outcome with flushState.isDurable.
-func (j *dirJournal) sync(logs []*Log) {
-	j.mu.Lock()
-	j.waiting = append(j.waiting, logs...)
-	j.mu.Unlock()
-	// After an error, the callers flush their logs, and so learn whether the directory has failed.
-	_ = j.commits.do(j.commit)
+// queueForJournal includes the log in the next commit, and reports whether it could.
+func (l *Log) queueForJournal() bool {
+	if !l.acquireIfLoaded() {
+		return false
+	}
+	defer l.release()
+	if !l.fitsJournal() {
+		return false
+	}
+	l.dir.journal.commits.add(l)
+	return true
+}
+
+// sync tries to complete requests whose logs are queued. Concurrent callers share a frame. The caller must check the
+// outcome with SyncRequest.isPending.
+func (j *dirJournal) sync(requests []*SyncRequest) {
+	j.commits.awaitRunning()
+	if slices.ContainsFunc(requests, (*SyncRequest).isPending) {
+		j.commits.runOrAwait(j.commitLoaded)
+	}
+}
+
+// commitLoaded skips logs that were unloaded, and so flushed, while they were queued.
+func (j *dirJournal) commitLoaded(queued []*Log) {
+	loaded := queued[:0]
+	for _, l := range queued {
+		if l.acquireIfLoaded() {
+			loaded = append(loaded, l)
+		}
+	}
+	// After an error, the waiting callers flush their logs, and so learn whether the directory has failed.
+	_ = j.commit(loaded)
+	for _, l := range loaded {
+		l.release()
+	}
 }
 
 // journaledLog is the progress that a log makes once a frame is synced.
@@ -131,20 +158,16 @@ type journaledLog struct {
 	end      int64
 }
 
-// commit writes one frame with the unsynced bytes of the waiting logs.
-func (j *dirJournal) commit() error {
+// commit writes one frame with the unsynced bytes of the logs. The caller holds a reference to each.
+func (j *dirJournal) commit(logs []*Log) error {
 	j.writeMu.Lock()
 	defer j.writeMu.Unlock()
-	j.mu.Lock()
-	waiting := j.waiting
-	j.waiting = nil
-	j.mu.Unlock()
 	if j.active != nil && j.active.end >= j.limits.maxBytes {
 		return nil // the checkpoint is late
 	}
 
 	began := j.dir.opts.Now()
-	added := j.buildFrame(waiting)
+	added := j.buildFrame(logs)
 	if len(added) == 0 {
 		return nil
 	}
@@ -190,12 +213,10 @@ func (j *dirJournal) hold(file *journalFile, added []journaledLog) bool {
 func (j *dirJournal) buildFrame(logs []*Log) []journaledLog {
 	j.frame.Reset()
 	added := make([]journaledLog, 0, len(logs))
-	seen := make(map[*Log]bool, len(logs))
 	for _, l := range logs {
-		if seen[l] || j.frame.Size() >= maxFrameBytes {
-			continue
+		if j.frame.Size() >= maxFrameBytes {
+			break
 		}
-		seen[l] = true
 		if a, ok := l.copyUnsynced(&j.frame); ok {
 			added = append(added, a)
 		}

@@ -121,6 +121,26 @@ func TestOneSyncForManyLogs(t *testing.T) {
 	f.afterPowerLoss(39, "flushed", "journaled", "together")
 }
 
+// A connection waits for one request at a time, although it has already appended the batches of the later ones.
+func TestPipelinedWritesShareSync(t *testing.T) {
+	f := newJournalFixture(t)
+	logs := []*Log{f.log(0), f.log(1), f.log(2)}
+	for _, l := range logs {
+		f.append(l, 1, "flushed", "journaled")
+	}
+	for _, l := range logs {
+		sure(l.WriteAsLeader(records(1, startMs, "pipelined"), 1, Verification{}))
+	}
+	f.syncs = nil
+	for _, l := range logs {
+		must(t, l.Flush())
+	}
+	if len(f.syncs) != 1 {
+		t.Errorf("synced %v, want one sync", f.syncs)
+	}
+	f.afterPowerLoss(2, "flushed", "journaled", "pipelined")
+}
+
 func TestJournalExistsOnlyWhileUsed(t *testing.T) {
 	for name, end := range map[string]func(*journalFixture){
 		"clean stop": func(f *journalFixture) { must(t, f.dir.Close()) },

@@ -12,48 +12,42 @@ type SyncRequest struct {
 	Err error // set by SyncAll
 }
 
+func (r *SyncRequest) isPending() bool { return !r.Log.flusher.isDurable(r.End) }
+
 // SyncAll makes previously appended records durable. Logs that can use the journal share one sync, as do concurrent
 // callers. SyncAll waits for the disk, so the caller must not hold locks. After an error it is unknown which records
 // of that log are durable. A failed sync takes the log directory offline and is never retried.
 func SyncAll(requests []SyncRequest) {
-	journals := groupByJournal(requests)
+	journals := queueByJournal(requests)
 	inParallel(len(journals), len(journals), func(i int) {
-		logs := journals[i]
-		logs[0].dir.journal.sync(logs)
-		for _, l := range logs {
-			l.release()
-		}
+		queued := journals[i]
+		queued[0].Log.dir.journal.sync(queued)
 	})
 
 	var rest []*SyncRequest
 	for i := range requests {
 		r := &requests[i]
 		r.Err = nil
-		if !r.Log.flusher.isDurable(r.End) {
+		if r.isPending() {
 			rest = append(rest, r)
 		}
 	}
 	inParallel(len(rest), maxParallelFlushes, func(i int) { rest[i].Err = rest[i].Log.flushFilesTo(rest[i].End) })
 }
 
-// groupByJournal returns the logs that a journal can make durable, grouped by log directory. It takes a reference to
-// each.
-func groupByJournal(requests []SyncRequest) (groups [][]*Log) {
-	for _, r := range requests {
-		l := r.Log
-		if l.flusher.isDurable(r.End) || !l.acquireIfLoaded() {
+// queueByJournal queues the requests that a journal can complete, and returns them grouped by log directory.
+func queueByJournal(requests []SyncRequest) (groups [][]*SyncRequest) {
+	for n := range requests {
+		r := &requests[n]
+		if !r.isPending() || !r.Log.queueForJournal() {
 			continue
 		}
-		if !l.fitsJournal() {
-			l.release()
-			continue
-		}
-		i := slices.IndexFunc(groups, func(logs []*Log) bool { return logs[0].dir == l.dir })
+		i := slices.IndexFunc(groups, func(group []*SyncRequest) bool { return group[0].Log.dir == r.Log.dir })
 		if i < 0 {
 			i = len(groups)
-			groups = append(groups, make([]*Log, 0, len(requests)))
+			groups = append(groups, make([]*SyncRequest, 0, len(requests)))
 		}
-		groups[i] = append(groups[i], l)
+		groups[i] = append(groups[i], r)
 	}
 	return groups
 }
