@@ -27,17 +27,20 @@ const CorruptJournalFile = "journal.corrupt"
 // replayJournal copies the journal's writes into the segment files, syncs those, and removes the journal. It runs after
 // the catalog is loaded and before any log is open. It can be interrupted at any point and repeated.
 func (d *Dir) replayJournal(entries []vfs.Entry) error {
-	err := d.replayAll(entries)
-	if errors.Is(err, journal.ErrCorrupt) {
-		marking := vfs.WriteFileAtomic(d.fs, d.path, d.file(CorruptJournalFile), nil)
-		err = fmt.Errorf("%w; to start without the records that only the journal has, "+
-			"move the journal-* files out of the directory", err)
-		err = errors.Join(err, marking)
-	}
-	if err != nil {
+	if err := d.replayAll(entries); err != nil {
 		return fmt.Errorf("replay the journal: %w", err)
 	}
 	return nil
+}
+
+// unreadableJournal creates CorruptJournalFile and adds the remedy to err, unless the error is transient.
+func (d *Dir) unreadableJournal(err error, files ...string) error {
+	if IsTransient(err) {
+		return err
+	}
+	err = fmt.Errorf("%w; to start without the records that only the journal has, move %s out of the directory",
+		err, strings.Join(files, " and "))
+	return errors.Join(err, vfs.WriteFileAtomic(d.fs, d.path, d.file(CorruptJournalFile), nil))
 }
 
 func (d *Dir) replayAll(entries []vfs.Entry) error {
@@ -52,26 +55,28 @@ func (d *Dir) replayAll(entries []vfs.Entry) error {
 
 func (d *Dir) replayJournalFiles(entries []vfs.Entry) error {
 	var salts []journal.Salt
+	var files []string
 	for _, e := range entries {
 		if salt, ok := journal.ParseFileName(e.Name); ok && !e.IsDir {
 			salts = append(salts, salt)
+			files = append(files, d.file(e.Name))
 		}
 	}
 	if len(salts) == 0 {
 		return nil
 	}
 
-	// After a clean shutdown, journal files can only come from an earlier pass of a copy.
-	contents := journal.Contents{Files: salts}
-	if !d.cleanShutdown {
-		var err error
-		contents, err = d.readJournal(salts)
-		if err != nil {
-			return err
-		}
+	if d.cleanShutdown {
+		// Either the journal or the clean-shutdown file comes from an earlier pass of a copy.
+		return d.renameJournalAsStray(files...)
+	}
+
+	contents, err := d.readJournal(salts)
+	if err != nil {
+		return d.unreadableJournal(err, files...)
 	}
 	logs := slices.Sorted(maps.Keys(contents.Writes))
-	err := d.inParallel(len(logs), func(i int) error {
+	err = d.inParallel(len(logs), func(i int) error {
 		return d.replayOrKeep(logs[i], contents.Writes[logs[i]], entries)
 	})
 	if err != nil {
@@ -97,14 +102,31 @@ func (d *Dir) readJournal(salts []journal.Salt) (journal.Contents, error) {
 		}
 		files[i] = journal.File{Salt: salt, Data: data}
 	}
-	return journal.Read(files)
+	contents, err := journal.Read(files)
+	if err != nil {
+		return journal.Contents{}, err
+	}
+	for name := range contents.Writes {
+		if _, ok := parseLogName(name); !ok {
+			return journal.Contents{}, fmt.Errorf("%w: invalid log name %q", journal.ErrCorrupt, name)
+		}
+	}
+	return contents, nil
+}
+
+// renameJournalAsStray excludes files from replay, but keeps them because they may have the only copy of a record.
+func (d *Dir) renameJournalAsStray(files ...string) error {
+	for _, name := range files {
+		if _, err := d.renameIfExists(name, name+straySuffix); err != nil {
+			return err
+		}
+		d.logger.Warn("not replaying a journal file; remove it unless records are missing", "file", name+straySuffix)
+	}
+	return d.syncDir(d.path)
 }
 
 func (d *Dir) replayOrKeep(name string, writes []journal.Write, entries []vfs.Entry) error {
-	tp, ok := parseLogName(name)
-	if !ok {
-		return fmt.Errorf("%w: invalid log name %q", journal.ErrCorrupt, name)
-	}
+	tp, _ := parseLogName(name) // validated by readJournal
 	if _, ok := d.journal.unreplayedLog(tp); ok {
 		return nil // an interrupted replay has kept these writes, and those of any file that it has removed
 	}
@@ -181,16 +203,29 @@ func (d *Dir) replaySegment(subdir string, writes []journal.Write) (complete boo
 	return true, syncFile(f)
 }
 
-// segmentWasDeleted looks for what retention leaves behind: the renamed file, or a later segment.
+// segmentWasDeleted looks for what retention leaves behind: the renamed file, or only later segments.
 func (d *Dir) segmentWasDeleted(subdir string, base int64) (bool, error) {
 	entries, err := d.fs.ReadDir(subdir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	return slices.ContainsFunc(entries, func(e vfs.Entry) bool {
-		other, isSegment := parseFileName(strings.TrimSuffix(e.Name, deletedSuffix), logSuffix)
-		return isSegment && other >= base
-	}), err
+	if err != nil {
+		return false, err
+	}
+	hasEarlier, hasLater := false, false
+	for _, e := range entries {
+		name, deleted := strings.CutSuffix(e.Name, deletedSuffix)
+		other, isSegment := parseFileName(name, logSuffix)
+		if !isSegment {
+			continue
+		}
+		if deleted && other >= base {
+			return true, nil
+		}
+		hasEarlier = hasEarlier || (!deleted && other < base)
+		hasLater = hasLater || other > base
+	}
+	return hasLater && !hasEarlier, nil
 }
 
 // applyWrite writes to a segment file of the given size, unless that would destroy later records.
@@ -200,13 +235,14 @@ func applyWrite(f vfs.File, size int64, w journal.Write) (applied bool, _ error)
 	if err != nil && !errors.Is(err, io.EOF) {
 		n = 0 // overwriting can repair an unreadable sector
 	}
-	if bytes.Equal(current[:n], w.Data) {
-		return true, nil // overwriting would need free space on a copy-on-write file system
-	}
 	if wasReplaced(f, size, w, current[:n]) {
 		return false, nil
 	}
+	// Write even if the bytes are equal. After a failed fsync, they may be in clean pages that never reached the disk.
 	_, err = f.WriteAt(w.Data, w.Position)
+	if isNoSpace(err) && bytes.Equal(current[:n], w.Data) {
+		return true, nil // a copy-on-write file system needs free space to overwrite
+	}
 	return true, err
 }
 

@@ -469,6 +469,10 @@ func TestReplayKeepsLaterRecords(t *testing.T) {
 	if got := values(t, f.log(0), 0); !slices.Equal(got, []string{"a", "b", "a later record"}) {
 		t.Errorf("after accepting the loss, the log has %q", got)
 	}
+	kept, _ := f.dir.unreplayedFile(l.tp)
+	if _, err := killed.Stat(kept + ".stray"); err != nil {
+		t.Errorf("the only copy of the lost record was not kept: %v", err)
+	}
 }
 
 // A replay that is interrupted between the removals of two journal files keeps the writes of both.
@@ -601,7 +605,7 @@ func TestCorruptJournalIsRejected(t *testing.T) {
 	f.append(f.log(0), 1, "a", "b", "c")
 	name, killed := f.journalFiles()[0], f.mem.Clone()
 	sure(sure(killed.Open(name)).WriteAt([]byte("corrupt"), 40))
-	if err := f.open(killed); !errors.Is(err, journal.ErrCorrupt) || !strings.Contains(err.Error(), "journal-*") {
+	if err := f.open(killed); !errors.Is(err, journal.ErrCorrupt) || !strings.Contains(err.Error(), name) {
 		t.Fatalf("OpenDir returned %v, want the cause and the remedy", err)
 	}
 	must(t, killed.Remove(name))
@@ -610,6 +614,73 @@ func TestCorruptJournalIsRejected(t *testing.T) {
 	if got := values(t, f.log(0), 0); len(got) != 3 {
 		t.Errorf("without the journal, the log has %q", got)
 	}
+}
+
+func TestUnreadableJournalIsMarked(t *testing.T) {
+	for cause, wantMarker := range map[error]bool{syscall.EIO: true, syscall.ENOMEM: false} {
+		f := newJournalFixture(t)
+		f.append(f.log(0), 1, "a", "b")
+		f.inject = func(op vfs.Op) error {
+			if op.Kind == vfs.OpRead && isJournal(op.Path) {
+				return cause
+			}
+			return nil
+		}
+		killed := f.mem.Clone()
+		if err := f.open(killed); !errors.Is(err, cause) {
+			t.Fatalf("OpenDir returned %v, want %v", err, cause)
+		}
+		if _, err := killed.Stat("/data/" + CorruptJournalFile); (err == nil) != wantMarker {
+			t.Errorf("after %v, the marker exists: %t", cause, err == nil)
+		}
+	}
+}
+
+// The remedy for one log's corrupt file must not discard the journal of the others.
+func TestCorruptUnreplayedFileSparesJournal(t *testing.T) {
+	f := newJournalFixture(t)
+	f.append(f.log(0), 1, "a", "b")
+	corrupt, _ := f.dir.unreplayedFile(topicPartition{"t", 1})
+	killed := f.mem.Clone()
+	must(t, vfs.ReplaceFile(killed, corrupt, []byte("corrupt")))
+	if err := f.open(killed); err == nil || !strings.Contains(err.Error(), "move "+corrupt+" out") {
+		t.Errorf("OpenDir returned %v, want advice to move only %s", err, corrupt)
+	}
+}
+
+// After a failed fsync, Linux can serve bytes from clean pages that never reached the disk.
+func TestReplayRewritesCachedBytes(t *testing.T) {
+	for _, writeErr := range []error{nil, syscall.ENOSPC} { // a full copy-on-write file system rejects overwrites
+		f := newJournalFixture(t)
+		f.append(f.log(0), 1, "a", "b")
+		rewritten := false
+		f.inject = func(op vfs.Op) error {
+			if op.Kind != vfs.OpWrite || !strings.HasSuffix(op.Path, logSuffix) {
+				return nil
+			}
+			rewritten = true
+			return writeErr
+		}
+		must(t, f.open(f.mem.Clone()))
+		if !rewritten {
+			t.Error("replay removed the journal without writing to the segment")
+		}
+	}
+}
+
+// Retention deletes the oldest segments first, so it cannot explain a missing one in the middle.
+func TestWritesOfLostSegmentAreKept(t *testing.T) {
+	f := newJournalFixture(t)
+	l := f.log(0)
+	must(t, f.dir.Checkpoint())
+	f.append(l, 1, "a")
+	sure(l.Roll(f.clk.ms))
+	f.append(l, 1, "b", "c")
+	sure(l.Roll(f.clk.ms))
+	killed := f.mem.Clone()
+	must(t, killed.Remove(fileName("/data/t-0", 1, logSuffix)))
+	must(t, f.open(killed))
+	wantShortfall(t, f.dir)
 }
 
 // A copy in two passes can leave the journal of the first pass next to the files of the second.
@@ -623,6 +694,11 @@ func TestStaleJournalIsIgnored(t *testing.T) {
 	must(t, f.dir.Close())
 	must(t, vfs.WriteFileAtomic(f.mem, "/data", name, stale))
 	f.afterPowerLoss(0, "a")
+
+	must(t, f.open(f.mem))
+	if _, err := f.mem.Stat(name + ".stray"); err != nil {
+		t.Errorf("the journal was not kept, although the clean-shutdown file may be the stale one: %v", err)
+	}
 }
 
 // Writers, checkpoints and truncations run concurrently. Each power loss must keep what was acknowledged before it.

@@ -16,7 +16,8 @@ import (
 // Replay cannot apply a log's writes if its files were moved, are not mounted, have lost synced bytes, or have later
 // records in their place. The journal may have the only copy, so the writes are kept in a file of their own, as a
 // single frame. While that file exists, the log has a Shortfall. It is removed once a later startup has replayed it,
-// another log has taken the name, the loss was accepted, or the manifest no longer has the log.
+// another log has taken the name, or the manifest no longer has the log. If the log is opened without the writes, the
+// file becomes a stray.
 
 const unreplayedSuffix = ".unreplayed"
 
@@ -85,7 +86,7 @@ func (d *Dir) findUnreplayed(entries []vfs.Entry) error {
 		}
 		tp, writes, err := d.readUnreplayed(d.file(e.Name), salt)
 		if err != nil {
-			return err
+			return d.unreadableJournal(err, d.file(e.Name))
 		}
 		d.journal.setUnreplayed(tp, writes)
 	}
@@ -161,7 +162,14 @@ func (d *Dir) replayUnreplayed(from *Dir, tp topicPartition) (left []journal.Wri
 // checkUnreplayed returns a Shortfall for a strict load of a log with kept writes. Any other load gives them up.
 func (l *loader) checkUnreplayed() error {
 	kept, ok := l.dir.journal.unreplayedLog(l.tp)
-	if !ok || !l.strict || kept.topicID != l.topicID {
+	if !ok || kept.topicID != l.topicID {
+		return l.dir.dropUnreplayed(l.tp)
+	}
+	if !l.strict { // the recovery commands load a log before the operator has accepted its loss
+		name, _ := l.dir.unreplayedFile(l.tp)
+		if err := l.dir.renameJournalAsStray(name); err != nil {
+			return err
+		}
 		return l.dir.dropUnreplayed(l.tp)
 	}
 	return &Shortfall{

@@ -74,7 +74,9 @@ func Detect(o Options) *Start {
 		if journalLost {
 			s.corrupt = append(s.corrupt, d.Path())
 		}
-		lost := outdated && !firstRun && !d.HadCleanShutdown() && (!wasDurable || journalLost)
+		hadUnflushed := !d.HadCleanShutdown() && !wasDurable
+		// A recovery command may have closed the directory cleanly after its journal was lost.
+		lost := outdated && !firstRun && (hadUnflushed || journalLost)
 		if o.SingleNode {
 			s.loadPending(d.Path(), lost)
 		} else if lost {

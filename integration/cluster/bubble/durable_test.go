@@ -67,6 +67,14 @@ func TestRestartNoteAfterCorruptJournal(t *testing.T) {
 		c.Start(0)
 		c.loseUnflushed(0, topic)
 		c.wantRestartNote()
+
+		c.Stop(0) // a recovery command also closes the directory cleanly
+		if err := vfs.WriteFileAtomic(c.node[0].disk, dataDir, marker, nil); err != nil {
+			t.Fatal(err)
+		}
+		c.newBootID(0)
+		c.Start(0)
+		c.wantRestartNote(topic + "-0 on broker 1")
 	})
 }
 
