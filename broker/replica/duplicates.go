@@ -43,8 +43,13 @@ func (s *Set) chooseLog(tp topicPartition, cfg logstore.Config, t *metadata.Topi
 	}
 }
 
-// retireDuplicate turns the older log into a stray and marks the newer one as current.
+// retireDuplicate turns the older log into a stray and marks the newer one as current. After an error, the next startup
+// compares them again.
 func retireDuplicate(newer, older *logstore.Log) error {
+	// After a kill, records that are durable in the older log may be only in the page cache of the newer one.
+	if err := newer.Flush(); err != nil {
+		return err
+	}
 	if err := older.Dir().CloseAsStray(older); err != nil {
 		return err
 	}

@@ -59,3 +59,44 @@ func TestAcknowledgmentDuringSwitchOfMove(t *testing.T) {
 		}
 	})
 }
+
+// A kill after the switch leaves two equally long logs, but the tail of the new one is only in the page cache.
+func TestPowerLossAfterKillDuringMove(t *testing.T) {
+	const records = 100
+	_, image := oneTopic(t)
+	disk := vfs.NewMem(time.Now)
+	var killed atomic.Pointer[vfs.Mem]
+	var movingBack atomic.Bool
+	m := newMoveFixture(t, vfs.Inject(disk, func(vfs.Op) error {
+		if _, err := disk.Stat("/a/t-0"); err == nil && movingBack.Swap(false) {
+			killed.Store(disk.CloneUnsynced())
+		}
+		return nil
+	}), image, 1)
+	for n := range int64(records) {
+		if err := m.append(n); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, to := range []int{1, 0} { // of two equal logs, startup prefers the one in the first directory
+		movingBack.Store(to == 0)
+		if err := m.set.Move("t", 0, m.dirs[to]); err != nil {
+			t.Fatal(err)
+		}
+		m.waitForMoves()
+	}
+	m.close()
+
+	var retired atomic.Pointer[vfs.Mem]
+	newMoveFixture(t, vfs.Inject(killed.Load(), func(vfs.Op) error {
+		if _, err := killed.Load().Stat("/b/t-0"); err != nil && retired.Load() == nil {
+			retired.CompareAndSwap(nil, killed.Load().CloneUnsynced())
+		}
+		return nil
+	}), image, 1).close()
+	for seed := range uint64(30) {
+		recovered := newMoveFixture(t, retired.Load().CrashClone(rand.New(rand.NewPCG(seed, 0))), image, 1)
+		recovered.checkRecords(0, records)
+		recovered.close()
+	}
+}
