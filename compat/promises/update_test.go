@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -72,6 +73,26 @@ func TestUpdate(t *testing.T) {
 		u.replace(1, old.binary, u.Stop)
 		u.replace(0, today, u.Kill)
 		u.finish(1, u.Stop)
+	})
+	// Until the last node is upgraded, the others must sync without the journal, which the old version would ignore.
+	t.Run("three nodes from format 6 that add --durable", func(t *testing.T) {
+		old := ofFormat(6)
+		u := startUpdate(t, old, must(process.Cluster(old.binary, t.TempDir(), 3, args...))(t))
+		for i := range u.Options {
+			u.Options[i].Args = append(slices.Clone(u.Options[i].Args), "--durable")
+		}
+		u.replace(0, today, u.Stop)
+		u.replace(1, today, u.Kill)
+		if u.hasJournal(0) || u.hasJournal(1) {
+			t.Fatal("a node uses the journal before the cluster has format 7")
+		}
+		u.restart(2, today, u.Stop)
+		u.awaitFormat(old)
+		u.work()
+		for i := range u.Options {
+			wait.Until(t, fmt.Sprintf("node %d uses the journal", i+1), func() bool { return u.hasJournal(i) })
+		}
+		u.check()
 	})
 	fromEach(t, "three joined nodes", func(t *testing.T, old version) { updateJoined(t, old) })
 	fromEach(t, "three joined nodes with logins", func(t *testing.T, old version) { updateJoined(t, old, withLogins...) })
@@ -196,6 +217,10 @@ func (u *update) finish(last int, end func(...int) error) {
 		u.work()
 	}
 	u.check()
+}
+
+func (u *update) hasJournal(i int) bool {
+	return len(must(filepath.Glob(filepath.Join(u.Options[i].Dir, "journal-*")))(u.t)) > 0
 }
 
 func hasRaisedFormat(b *process.Broker) bool {
