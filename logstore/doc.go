@@ -112,7 +112,7 @@
 //	Log.compaction.mu      held for a whole compaction pass; closing the log aborts the pass first
 //	Log.flushes            queue of callers that share the next flush
 //	Log.flusher.mu         serializes flushes, truncations, swaps, unloading and closing; held across fsync
-//	Dir.journal.commits    queue of callers that share the next journal frame
+//	Dir.journal.commits    queue of logs that share the next journal frame
 //	Dir.journal.writeMu    held while a frame is written and synced; its holder never takes Log.mu
 //	Log.mu                 the writer lock; appends hold it across fsync only after a failed write
 //	Log.residency.loadMu   held while the files of an unloaded log are read
@@ -123,8 +123,8 @@
 //	OpenFiles.mu           segments with open files; its holder takes segment.mu only with TryLock
 //
 // The leaf locks are Dir.mu, dirJournal.mu, logOffsets.mu, corruptionReports.mu, handle.mu, diskSpace.mu, worker.mu,
-// groupCommit.mu and epoch.Cache.mu. Dir.cleanFileMu, Dir.metaMu and Dir.nameMu each serialize one kind of sync, and
-// block only the callers that need it.
+// groupCommit.mu, journalQueue.mu and epoch.Cache.mu. Dir.cleanFileMu, Dir.metaMu and Dir.nameMu each serialize one
+// kind of sync, and block only the callers that need it.
 //
 // A log that is being opened is not shared yet, so its locks are exempt from this order.
 //

@@ -8,18 +8,23 @@ import "sync"
 // order, so each of its pipelined requests would otherwise need a commit of its own. Unlike with groupCommit, the
 // running commit may therefore already cover a new caller.
 type journalQueue struct {
-	mu      sync.Mutex    // leaf lock; also guards Log.queued
-	logs    []*Log        // for the next commit
+	mu      sync.Mutex    // leaf lock
+	logs    []*Log        // for the next commit; the queue holds no references, so they can be unloaded or closed
+	queued  map[*Log]bool // the elements of logs
 	running chan struct{} // closed when the running commit ends; nil if there is none
 }
 
 func (q *journalQueue) add(l *Log) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if !l.queued {
-		l.queued = true
-		q.logs = append(q.logs, l)
+	if q.queued[l] {
+		return
 	}
+	if q.queued == nil {
+		q.queued = make(map[*Log]bool)
+	}
+	q.queued[l] = true
+	q.logs = append(q.logs, l)
 }
 
 // awaitRunning waits for the running commit, if there is one. Each log that was added before the call is then covered
@@ -45,7 +50,7 @@ func (q *journalQueue) runOrAwait(commit func([]*Log)) {
 	logs := q.logs
 	q.logs = nil
 	for _, l := range logs {
-		l.queued = false
+		delete(q.queued, l)
 	}
 	q.mu.Unlock()
 

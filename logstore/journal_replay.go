@@ -33,9 +33,9 @@ func (d *Dir) replayJournal(entries []vfs.Entry) error {
 	return nil
 }
 
-// unreadableJournal creates CorruptJournalFile and adds the remedy to err, unless the error is transient.
+// unreadableJournal creates CorruptJournalFile and adds the remedy to err, unless the files may well be intact.
 func (d *Dir) unreadableJournal(err error, files ...string) error {
-	if IsTransient(err) {
+	if IsTransient(err) || errors.Is(err, fs.ErrPermission) {
 		return err
 	}
 	err = fmt.Errorf("%w; to start without the records that only the journal has, move %s out of the directory",
@@ -117,10 +117,11 @@ func (d *Dir) readJournal(salts []journal.Salt) (journal.Contents, error) {
 // renameJournalAsStray excludes files from replay, but keeps them because they may have the only copy of a record.
 func (d *Dir) renameJournalAsStray(files ...string) error {
 	for _, name := range files {
-		if _, err := d.renameIfExists(name, name+straySuffix); err != nil {
+		stray := fmt.Sprintf("%s.%d%s", name, d.nowMs(), straySuffix) // a log's kept writes always have the same name
+		if _, err := d.renameIfExists(name, stray); err != nil {
 			return err
 		}
-		d.logger.Warn("not replaying a journal file; remove it unless records are missing", "file", name+straySuffix)
+		d.logger.Warn("not replaying a journal file; remove it unless records are missing", "file", stray)
 	}
 	return d.syncDir(d.path)
 }
@@ -181,7 +182,10 @@ func (d *Dir) forgetFingerprint(tp topicPartition) {
 func (d *Dir) replaySegment(subdir string, writes []journal.Write) (complete bool, _ error) {
 	f, err := d.fs.Open(fileName(subdir, writes[0].Base, logSuffix))
 	if errors.Is(err, fs.ErrNotExist) {
-		return d.segmentWasDeleted(subdir, writes[0].Base)
+		if deleted, err := d.segmentWasDeleted(subdir, writes[0].Base); err != nil || !deleted {
+			return false, err
+		}
+		return true, d.syncDir(subdir) // a killed broker may not have synced the deletion
 	}
 	if err != nil {
 		return false, err

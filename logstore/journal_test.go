@@ -3,6 +3,7 @@ package logstore
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -139,6 +140,44 @@ func TestPipelinedWritesShareSync(t *testing.T) {
 		t.Errorf("synced %v, want one sync", f.syncs)
 	}
 	f.afterPowerLoss(2, "flushed", "journaled", "pipelined")
+}
+
+func TestQueuedLogIsUnloaded(t *testing.T) {
+	f := newJournalFixture(t)
+	idle := f.log(0)
+	f.append(idle, 1, "a")
+	sure(idle.WriteAsLeader(records(1, startMs, "queued"), 1, Verification{}))
+	idle.SetHighWatermark(2)
+	for range 5 {
+		f.clk.ms += idleInterval.Milliseconds()
+		f.dir.SleepIdle()
+	}
+	if !idle.Asleep() {
+		t.Fatal("the log is still loaded")
+	}
+	f.append(f.log(1), 1, "x", "y")
+	f.append(idle, 1, "b", "c")
+	f.afterPowerLoss(0, "a", "queued", "b", "c")
+}
+
+// A power loss can undo a killed broker's deletion of a segment. Its offsets must not be reused.
+func TestReplayAfterUnsyncedRetention(t *testing.T) {
+	f := newJournalFixture(t)
+	f.cfg.RetentionMs = 1
+	l := f.log(0)
+	f.append(l, 1, "a", "b", "c")
+	l.SetHighWatermark(3)
+	if deleted := sure(l.Retain(f.clk.ms + 1000)); deleted != 1 {
+		t.Fatalf("retention deleted %d segments, want 1", deleted)
+	}
+	replayed := f.mem.CloneUnsynced()
+	must(t, f.open(replayed))
+	for seed := range uint64(50) {
+		must(t, f.open(replayed.CrashClone(rand.New(rand.NewPCG(seed, 0)))))
+		if end := f.log(0).Offsets().LogEnd; end != 3 {
+			t.Fatalf("after power loss %d, the log ends at offset %d, want 3", seed, end)
+		}
+	}
 }
 
 func TestJournalExistsOnlyWhileUsed(t *testing.T) {
@@ -323,9 +362,11 @@ func startWith(t *testing.T, mem *vfs.Mem, paths ...string) (dirs []*Dir, stop f
 	}
 }
 
-func keptFiles(mem *vfs.Mem) (names []string) {
+func keptFiles(mem *vfs.Mem) []string { return filesWithSuffix(mem, unreplayedSuffix) }
+
+func filesWithSuffix(mem *vfs.Mem, suffix string) (names []string) {
 	for _, e := range sure(mem.ReadDir("/data")) {
-		if strings.HasSuffix(e.Name, unreplayedSuffix) {
+		if strings.HasSuffix(e.Name, suffix) {
 			names = append(names, e.Name)
 		}
 	}
@@ -469,9 +510,8 @@ func TestReplayKeepsLaterRecords(t *testing.T) {
 	if got := values(t, f.log(0), 0); !slices.Equal(got, []string{"a", "b", "a later record"}) {
 		t.Errorf("after accepting the loss, the log has %q", got)
 	}
-	kept, _ := f.dir.unreplayedFile(l.tp)
-	if _, err := killed.Stat(kept + ".stray"); err != nil {
-		t.Errorf("the only copy of the lost record was not kept: %v", err)
+	if len(filesWithSuffix(killed, straySuffix)) != 1 {
+		t.Error("the only copy of the lost record was not kept")
 	}
 }
 
@@ -617,7 +657,7 @@ func TestCorruptJournalIsRejected(t *testing.T) {
 }
 
 func TestUnreadableJournalIsMarked(t *testing.T) {
-	for cause, wantMarker := range map[error]bool{syscall.EIO: true, syscall.ENOMEM: false} {
+	for cause, wantMarker := range map[error]bool{syscall.EIO: true, syscall.ENOMEM: false, fs.ErrPermission: false} {
 		f := newJournalFixture(t)
 		f.append(f.log(0), 1, "a", "b")
 		f.inject = func(op vfs.Op) error {
@@ -696,8 +736,8 @@ func TestStaleJournalIsIgnored(t *testing.T) {
 	f.afterPowerLoss(0, "a")
 
 	must(t, f.open(f.mem))
-	if _, err := f.mem.Stat(name + ".stray"); err != nil {
-		t.Errorf("the journal was not kept, although the clean-shutdown file may be the stale one: %v", err)
+	if len(filesWithSuffix(f.mem, straySuffix)) != 1 {
+		t.Error("the journal was not kept, although the clean-shutdown file may be the stale one")
 	}
 }
 

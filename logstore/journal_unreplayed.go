@@ -159,7 +159,7 @@ func (d *Dir) replayUnreplayed(from *Dir, tp topicPartition) (left []journal.Wri
 	return nil, d.removeCleanShutdownFile()
 }
 
-// checkUnreplayed returns a Shortfall for a strict load of a log with kept writes. Any other load gives them up.
+// checkUnreplayed returns a Shortfall for a strict load of a log with kept writes. Any other load makes them a stray.
 func (l *loader) checkUnreplayed() error {
 	kept, ok := l.dir.journal.unreplayedLog(l.tp)
 	if !ok || kept.topicID != l.topicID {

@@ -47,7 +47,6 @@ type loaded struct {
 	snapshots snapshotStore
 	flushes   groupCommit                   // batches concurrent flush requests
 	cursor    atomic.Pointer[journalCursor] // nil if the log cannot use the journal; see journal.go
-	queued    bool                          // guarded by journalQueue.mu
 
 	truncatedTo   int64       // lowest truncation offset since compaction last began; guarded by flusher.mu
 	swapping      atomic.Bool // see withSwaps
