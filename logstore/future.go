@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 
 	"blumfeld/internal/lineage"
@@ -221,6 +222,27 @@ func (l *Log) Persist() error {
 	}
 	// Save the recovery point. Recovery would otherwise remove the snapshot for being above the old one.
 	return l.dir.save(l)
+}
+
+// SyncRecords ensures that recovery will find the current records, which must be true before another copy of the log is
+// retired. Unlike Persist, it needs no free space, because it skips the files that recovery rebuilds. It therefore does
+// not advance the recovery point.
+func (l *Log) SyncRecords() error {
+	if err := l.acquire(); err != nil {
+		return err
+	}
+	defer l.release()
+	l.flusher.mu.Lock()
+	defer l.flusher.mu.Unlock()
+	if err := l.checkOnline(); err != nil {
+		return err
+	}
+	for _, s := range l.segments.from(l.flusher.recoveryPoint.Load()) {
+		if err := l.dir.syncFile(s.path()); err != nil && !errors.Is(err, fs.ErrNotExist) { // retention may delete it
+			return l.handleError("sync the records", err)
+		}
+	}
+	return l.handleError("sync the records", l.files.syncNames())
 }
 
 // errBusy is returned by ReplaceCurrent instead of waiting for a flush or compaction pass.

@@ -45,6 +45,9 @@ func (l *loader) completeSwaps(entries []vfs.Entry) error {
 		l.logger().Warn("completing interrupted compaction", "segment", l.file(name), "end", end)
 		from, to = min(from, base), max(to, end)
 	}
+	if err := l.syncDir(); err != nil { // a killed broker may not have synced the names of the replacements
+		return err
+	}
 	for _, e := range entries {
 		if at := baseOffsetOf(e.Name); !e.IsDir && isSegmentFile(e.Name) && at >= from && at < to {
 			if err := l.dir.removeIfExists(l.file(e.Name)); err != nil {

@@ -23,6 +23,10 @@ func (s *Set) chooseLog(tp topicPartition, cfg logstore.Config, t *metadata.Topi
 	first := s.logDirs[tp]
 	s.mu.RUnlock()
 	newer, older, err := compareLogs(tp, cfg, t.ID, [2]*logstore.Dir{first, d})
+	if err == nil {
+		// After a kill, records that are durable in the older log may be only in the page cache of the newer one.
+		err = newer.SyncRecords()
+	}
 	if err != nil {
 		if s.duplicates == nil {
 			s.duplicates = make(map[Key]duplicate)
@@ -43,13 +47,8 @@ func (s *Set) chooseLog(tp topicPartition, cfg logstore.Config, t *metadata.Topi
 	}
 }
 
-// retireDuplicate turns the older log into a stray and marks the newer one as current. After an error, the next startup
-// compares them again.
+// retireDuplicate turns the older log into a stray and marks the newer one as current.
 func retireDuplicate(newer, older *logstore.Log) error {
-	// After a kill, records that are durable in the older log may be only in the page cache of the newer one.
-	if err := newer.Flush(); err != nil {
-		return err
-	}
 	if err := older.Dir().CloseAsStray(older); err != nil {
 		return err
 	}

@@ -201,7 +201,7 @@ const flushRetryInterval = time.Second
 //
 // If the new directory fails, the old log becomes a stray, which stays on disk but is not served. Otherwise, a restart
 // without the new directory would serve the old log and lose every record acknowledged after the move. The old log also
-// becomes a stray if another move starts before the flush succeeds; that move flushes its own copy.
+// becomes a stray if another move starts before the flush succeeds, once the new log's records are synced.
 func (s *Set) removeOldLog(ctx context.Context, tp topicPartition, m *move, old *logstore.Log) error {
 	for {
 		err := m.future.Persist()
@@ -222,6 +222,7 @@ func (s *Set) removeOldLog(ctx context.Context, tp topicPartition, m *move, old 
 		if !s.isHosted(tp, m.partition) {
 			return old.Dir().Delete(old)
 		}
+		err = errors.Join(err, m.future.SyncRecords())
 		return errors.Join(err, old.Dir().CloseAsStray(old))
 	}
 }

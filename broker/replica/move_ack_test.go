@@ -2,6 +2,7 @@ package replica
 
 import (
 	"math/rand/v2"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -60,43 +61,103 @@ func TestAcknowledgmentDuringSwitchOfMove(t *testing.T) {
 	})
 }
 
-// A kill after the switch leaves two equally long logs, but the tail of the new one is only in the page cache.
-func TestPowerLossAfterKillDuringMove(t *testing.T) {
-	const records = 100
+// movedRecords is the number of durable records before unflushedMove.
+const movedRecords = 100
+
+// unflushedMove moves a log from /b to /a, and stops after the switch because /a is too full for a flush. Both logs then
+// have all records, but the tail of the new one is only in the page cache. Startup prefers the one in /a.
+func unflushedMove(t *testing.T) (*moveFixture, *vfs.Mem) {
 	_, image := oneTopic(t)
 	disk := vfs.NewMem(time.Now)
-	var killed atomic.Pointer[vfs.Mem]
-	var movingBack atomic.Bool
-	m := newMoveFixture(t, vfs.Inject(disk, func(vfs.Op) error {
-		if _, err := disk.Stat("/a/t-0"); err == nil && movingBack.Swap(false) {
-			killed.Store(disk.CloneUnsynced())
+	var full atomic.Bool
+	m := newMoveFixture(t, vfs.Inject(disk, func(op vfs.Op) error {
+		if full.Load() && op.Kind == vfs.OpCreate && strings.HasPrefix(op.Path, "/a/t-0/") {
+			return syscall.ENOSPC
+		}
+		// Prevent the background flush after the last roll from completing.
+		_, notMarked := disk.Stat("/b/t-0/replaced-by-move")
+		if full.Load() && notMarked == nil && op.Kind == vfs.OpSyncDir && strings.HasSuffix(op.Path, "-future") {
+			return syscall.EMFILE
 		}
 		return nil
 	}), image, 1)
-	for n := range int64(records) {
+	t.Cleanup(func() {
+		full.Store(false)
+		m.close()
+	})
+	for n := range int64(movedRecords) {
 		if err := m.append(n); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, to := range []int{1, 0} { // of two equal logs, startup prefers the one in the first directory
-		movingBack.Store(to == 0)
-		if err := m.set.Move("t", 0, m.dirs[to]); err != nil {
-			t.Fatal(err)
-		}
-		m.waitForMoves()
+	m.startMove(1)
+	full.Store(true)
+	m.startMove(0)
+	if m.partition().Log().Dir() != m.dirs[0] || len(m.dirs[1].Logs()) != 1 {
+		t.Fatal("the move has not stopped between the switch and the deletion of the old log")
 	}
-	m.close()
+	return m, disk
+}
 
-	var retired atomic.Pointer[vfs.Mem]
-	newMoveFixture(t, vfs.Inject(killed.Load(), func(vfs.Op) error {
-		if _, err := killed.Load().Stat("/b/t-0"); err != nil && retired.Load() == nil {
-			retired.CompareAndSwap(nil, killed.Load().CloneUnsynced())
-		}
-		return nil
-	}), image, 1).close()
-	for seed := range uint64(30) {
-		recovered := newMoveFixture(t, retired.Load().CrashClone(rand.New(rand.NewPCG(seed, 0))), image, 1)
-		recovered.checkRecords(0, records)
+func (m *moveFixture) startMove(to int) {
+	if err := m.set.Move("t", 0, m.dirs[to]); err != nil {
+		m.t.Fatal(err)
+	}
+	synctest.Wait()
+}
+
+func (m *moveFixture) checkAfterPowerLoss(disk *vfs.Mem) {
+	for seed := range uint64(20) {
+		recovered := newMoveFixture(m.t, disk.CrashClone(rand.New(rand.NewPCG(seed, 0))), m.image, 1)
+		recovered.waitForMoves()
+		recovered.checkRecords(0, movedRecords)
 		recovered.close()
 	}
+}
+
+func TestPowerLossAfterKillDuringMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, disk := unflushedMove(t)
+		killed := disk.CloneUnsynced()
+		var retired atomic.Pointer[vfs.Mem]
+		newMoveFixture(t, vfs.Inject(killed, func(vfs.Op) error {
+			if _, err := killed.Stat("/b/t-0"); err != nil && retired.Load() == nil {
+				retired.CompareAndSwap(nil, killed.CloneUnsynced())
+			}
+			return nil
+		}), m.image, 1).close()
+		m.checkAfterPowerLoss(retired.Load())
+	})
+}
+
+func TestPowerLossAfterUnflushedMoveIsReversed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, disk := unflushedMove(t)
+		m.rate.Store(0)
+		m.startMove(1)
+		m.checkAfterPowerLoss(disk)
+	})
+}
+
+func TestMovedLogIsOfflineUntilSynced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, disk := unflushedMove(t)
+		var recovered atomic.Bool
+		restarted := newMoveFixture(t, vfs.Inject(disk.CloneUnsynced(), func(op vfs.Op) error {
+			if !recovered.Load() && op.Kind == vfs.OpSyncDir && op.Path == "/a/t-0" {
+				return syscall.EMFILE
+			}
+			return nil
+		}), m.image, 1)
+		defer restarted.close()
+		if _, err := restarted.set.Get("t", 0); err == nil {
+			t.Error("the partition is online while it has two logs")
+		}
+		recovered.Store(true)
+		restarted.set.Reopen()
+		restarted.checkRecords(0, movedRecords)
+		if logs := restarted.dirs[1].Logs(); len(logs) > 0 {
+			t.Errorf("the old log remains: %v", logs)
+		}
+	})
 }

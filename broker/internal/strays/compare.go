@@ -94,10 +94,10 @@ func compare(log *logstore.Log, q question) (a answer, err error) {
 	limit := at.HighWatermark
 	if q.Replacing {
 		limit = at.LogEnd
-		// The asker will delete a durable copy, so the page cache is no proof.
-		if err := log.FlushTo(q.end()); err != nil {
-			return a, err
-		}
+	}
+	// The asker will delete a durable copy, so the page cache is no proof.
+	if err := log.FlushTo(q.end()); err != nil {
+		return a, err
 	}
 	var buf []byte
 	for ; a.Found < len(q.Batches) && a.Bytes < maxBytes; a.Found++ {

@@ -59,7 +59,7 @@ func TestCompare(t *testing.T) {
 		if a, err := compare(log, q); a.Found != c.found || err != c.err {
 			t.Errorf("%s: %+v, %v", name, a, err)
 		}
-		if c.replacing && !log.IsFlushed(q.end()) {
+		if !log.IsFlushed(q.end()) {
 			t.Errorf("%s: the leader's copy is not flushed", name)
 		}
 		must(d.Close())
