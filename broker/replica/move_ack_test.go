@@ -64,8 +64,8 @@ func TestAcknowledgmentDuringSwitchOfMove(t *testing.T) {
 // movedRecords is the number of durable records before unflushedMove.
 const movedRecords = 100
 
-// unflushedMove moves a log from /b to /a, and stops after the switch because /a is too full for a flush. Both logs then
-// have all records, but the tail of the new one is only in the page cache. Startup prefers the one in /a.
+// unflushedMove moves a log from /b to /a, and stops after the switch because /a is too full for a flush. Both logs
+// then have all records, but the tail of the new one is only in the page cache. Startup prefers the one in /a.
 func unflushedMove(t *testing.T) (*moveFixture, *vfs.Mem) {
 	_, image := oneTopic(t)
 	disk := vfs.NewMem(time.Now)
