@@ -222,8 +222,15 @@ func (s *Set) removeOldLog(ctx context.Context, tp topicPartition, m *move, old 
 		if !s.isHosted(tp, m.partition) {
 			return old.Dir().Delete(old)
 		}
-		err = errors.Join(err, m.future.SyncRecords())
-		return errors.Join(err, old.Dir().CloseAsStray(old))
+		syncErr := m.future.SyncRecords()
+		if !logstore.IsTransient(syncErr) {
+			err = errors.Join(err, syncErr)
+			return errors.Join(err, old.Dir().CloseAsStray(old))
+		}
+		// The old log may have the only durable copy, so only a shutdown can interrupt the wait.
+		if !backoff.Sleep(s.ctx, flushRetryInterval) {
+			return nil
+		}
 	}
 }
 

@@ -66,11 +66,15 @@ const movedRecords = 100
 
 // unflushedMove moves a log from /b to /a, and stops after the switch because /a is too full for a flush. Both logs
 // then have all records, but the tail of the new one is only in the page cache. Startup prefers the one in /a.
-func unflushedMove(t *testing.T) (*moveFixture, *vfs.Mem) {
+func unflushedMove(t *testing.T, faults ...func(vfs.Op) error) (*moveFixture, *vfs.Mem) {
 	_, image := oneTopic(t)
 	disk := vfs.NewMem(time.Now)
+	fs := vfs.FS(disk)
+	for _, fault := range faults {
+		fs = vfs.Inject(fs, fault)
+	}
 	var full atomic.Bool
-	m := newMoveFixture(t, vfs.Inject(disk, func(op vfs.Op) error {
+	m := newMoveFixture(t, vfs.Inject(fs, func(op vfs.Op) error {
 		if full.Load() && op.Kind == vfs.OpCreate && strings.HasPrefix(op.Path, "/a/t-0/") {
 			return syscall.ENOSPC
 		}
@@ -135,6 +139,32 @@ func TestPowerLossAfterUnflushedMoveIsReversed(t *testing.T) {
 		m, disk := unflushedMove(t)
 		m.rate.Store(0)
 		m.startMove(1)
+		m.checkAfterPowerLoss(disk)
+	})
+}
+
+func TestReversedMoveKeepsOldLogUntilRecordsAreSynced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var noDescriptors atomic.Bool
+		m, disk := unflushedMove(t, func(op vfs.Op) error {
+			opens := op.Kind == vfs.OpOpen || op.Kind == vfs.OpSyncDir
+			if noDescriptors.Load() && opens && strings.HasPrefix(op.Path, "/a") {
+				return syscall.EMFILE
+			}
+			return nil
+		})
+		m.rate.Store(0)
+		noDescriptors.Store(true)
+		reversed := make(chan error)
+		go func() { reversed <- m.set.Move("t", 0, m.dirs[1]) }()
+		synctest.Wait()
+		duringFault := disk.CloneUnsynced()
+
+		noDescriptors.Store(false)
+		if err := <-reversed; err != nil {
+			t.Fatal(err)
+		}
+		m.checkAfterPowerLoss(duringFault)
 		m.checkAfterPowerLoss(disk)
 	})
 }
