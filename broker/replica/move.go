@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"math"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,6 +39,7 @@ type move struct {
 	future    *logstore.Log
 	cancel    context.CancelFunc
 	done      chan struct{} // closed once one of the two logs is removed, or on shutdown
+	stalled   chan struct{} // closed if the move was canceled but cannot remove either log yet
 }
 
 func (m *move) to() *logstore.Dir { return m.future.Dir() }
@@ -48,12 +50,23 @@ func (m *move) stop() {
 	<-m.done
 }
 
+// tryStop is like stop, but returns false instead of waiting for a transient error to clear.
+func (m *move) tryStop() bool {
+	m.cancel()
+	select {
+	case <-m.done:
+		return true
+	case <-m.stalled:
+		return false
+	}
+}
+
 // Move starts moving a replica to the given log directory. A move to that directory that is already in progress
 // continues, and a move to any other directory is canceled. Passing the replica's current directory therefore only
 // cancels.
 //
 // In addition to the errors of Get, Move returns KAFKA_STORAGE_ERROR if any directory is offline, because that
-// directory may contain the future log of an earlier move.
+// directory may contain the future log of an earlier move. It also does so while it cannot sync the previous move.
 func (s *Set) Move(topic string, partition int32, to *logstore.Dir) error {
 	s.moveMu.Lock()
 	defer s.moveMu.Unlock()
@@ -70,7 +83,9 @@ func (s *Set) Move(topic string, partition int32, to *logstore.Dir) error {
 		if m.to() == to {
 			return nil
 		}
-		m.stop()
+		if !m.tryStop() {
+			return fmt.Errorf("%w: the previous move is not durable yet", kerr.KafkaStorageError)
+		}
 	}
 	log := p.Log()
 	if log.Dir() == to {
@@ -91,7 +106,7 @@ func (s *Set) Move(topic string, partition int32, to *logstore.Dir) error {
 		return err
 	}
 	ctx, cancel := context.WithCancel(s.ctx)
-	m = &move{partition: p, future: future, cancel: cancel, done: make(chan struct{})}
+	m = &move{partition: p, future: future, cancel: cancel, done: make(chan struct{}), stalled: make(chan struct{})}
 	s.mu.Lock()
 	hosted := s.isHostedLocked(tp, p) && s.ctx.Err() == nil
 	if hosted {
@@ -203,6 +218,7 @@ const flushRetryInterval = time.Second
 // without the new directory would serve the old log and lose every record acknowledged after the move. The old log also
 // becomes a stray if another move starts before the flush succeeds, once the new log's records are synced.
 func (s *Set) removeOldLog(ctx context.Context, tp topicPartition, m *move, old *logstore.Log) error {
+	reportStall := sync.OnceFunc(func() { close(m.stalled) })
 	for {
 		err := m.future.Persist()
 		if err == nil {
@@ -228,6 +244,7 @@ func (s *Set) removeOldLog(ctx context.Context, tp topicPartition, m *move, old 
 			return errors.Join(err, old.Dir().CloseAsStray(old))
 		}
 		// The old log may have the only durable copy, so only a shutdown can interrupt the wait.
+		reportStall()
 		if !backoff.Sleep(s.ctx, flushRetryInterval) {
 			return nil
 		}

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"math/rand/v2"
 	"strings"
 	"sync/atomic"
@@ -8,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"blumfeld/logstore/vfs"
 	"blumfeld/protocol/batch"
@@ -155,16 +158,14 @@ func TestReversedMoveKeepsOldLogUntilRecordsAreSynced(t *testing.T) {
 		})
 		m.rate.Store(0)
 		noDescriptors.Store(true)
-		reversed := make(chan error)
-		go func() { reversed <- m.set.Move("t", 0, m.dirs[1]) }()
-		synctest.Wait()
-		duringFault := disk.CloneUnsynced()
+		if err := m.set.Move("t", 0, m.dirs[1]); !errors.Is(err, kerr.KafkaStorageError) {
+			t.Errorf("Move returned %v, want a storage error", err)
+		}
+		m.checkAfterPowerLoss(disk)
 
 		noDescriptors.Store(false)
-		if err := <-reversed; err != nil {
-			t.Fatal(err)
-		}
-		m.checkAfterPowerLoss(duringFault)
+		m.waitForMoves()
+		m.startMove(1)
 		m.checkAfterPowerLoss(disk)
 	})
 }

@@ -56,7 +56,7 @@ func (s *Set) Renew(p *Partition, leave func() error) error {
 }
 
 // takeOffline interrupts any directory move of p, and then unregisters and stops p. It returns false if p is not
-// registered or no longer uses the given log. The caller must hold applyMu.
+// registered, no longer uses the given log, or has a move that cannot stop yet. The caller must hold applyMu.
 func (s *Set) takeOffline(p *Partition, log *logstore.Log) bool {
 	s.moveMu.Lock()
 	defer s.moveMu.Unlock()
@@ -69,7 +69,9 @@ func (s *Set) takeOffline(p *Partition, log *logstore.Log) bool {
 	m := s.moves[tp]
 	s.mu.RUnlock()
 	if m != nil {
-		m.stop()
+		if !m.tryStop() {
+			return false
+		}
 		s.interruptedMoves[tp] = m.to()
 	}
 	if p.Log() != log {
