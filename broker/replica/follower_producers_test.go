@@ -83,6 +83,39 @@ func TestJoinerAsksForProducers(t *testing.T) {
 	}
 }
 
+// An in-sync follower can be elected before the leader's producer state arrives, so it must not truncate its log first.
+func TestInSyncFollowerKeepsLogWhileFetchingProducers(t *testing.T) {
+	p := testPartition(t, logstore.DefaultConfig(), self, 2)
+	p.newestImage = imageWithUploads(t, 1, 0)
+	b := batch.NewBuilder()
+	b.ProducerID, b.ProducerEpoch, b.BaseSequence = 7, 0, 0
+	b.Add(batch.Record{Timestamp: time.Now().UnixMilli()})
+	_, err := p.Append(b.Build(), -1, Verification{})
+	succeed(t, err)
+	producers, err := p.Log().ProducersAt(1)
+	succeed(t, err)
+
+	// The next leader has committed the record, uploaded it, and deleted its local copy.
+	apply(t, p, state(2, 1, self, 2))
+	if err := p.AppendFetched(1, nil, 1, 1); !errors.Is(err, ErrComparing) {
+		t.Fatalf("got %v, want %v", err, ErrComparing)
+	}
+	if next, _ := p.NextFetch(); next.Offset != 0 {
+		t.Fatalf("the next fetch is %+v, want one below the leader's log start offset", next)
+	}
+	if at := p.Log().Offsets(); at.LogStart != 0 || at.LogEnd != 1 {
+		t.Fatalf("before the response, the log has %+v, want the offsets 0 to 1", at)
+	}
+
+	succeed(t, p.RestartFromTier(1, 1, producers))
+	if at := p.Log().Offsets(); at.LogStart != 1 || at.LogEnd != 1 {
+		t.Errorf("after the response, the log has %+v, want an empty log at offset 1", at)
+	}
+	if got := p.Log().Producers(); len(got) != 1 {
+		t.Errorf("the follower has the producers %+v, want one", got)
+	}
+}
+
 // The metadata can lack the pointer, although the bucket has the records below the local start.
 func TestCutAtLocalStartKeepsProducers(t *testing.T) {
 	cfg := logstore.DefaultConfig()

@@ -68,3 +68,50 @@ func TestProducersWithoutPointer(t *testing.T) {
 		t.Errorf("an empty follower gets %v and %d bytes, want the producers", err, r.Slice.Len())
 	}
 }
+
+// imageWithUploads returns a Partition.newestImage in which t-0 is uploaded up to the given offset and leader epoch.
+func imageWithUploads(t *testing.T, end int64, lastEpoch int32) func() *metadata.Image {
+	t.Helper()
+	_, put := new(metadata.Image).SetTier(TopicID{1}, 0, tier.Pointer{
+		Stamp:   tier.Stamp{LeaderEpoch: int64(lastEpoch), Sequence: 1},
+		Summary: tier.Summary{Span: tier.Span{End: end}, LastEpoch: lastEpoch},
+	})
+	kvs := []store.KV{{Key: put.Key, Value: put.Value, ModRevision: 1}}
+	replay, err := metadata.Load(kvs, 1, func(key string, err error) { t.Errorf("%s: %v", key, err) })
+	succeed(t, err)
+	return replay.Image
+}
+
+// After all replicas have crashed, the longest log wins and takes the log start offset of the others. That must not
+// delete the records that show whether it diverges from tiered storage.
+func TestRaisedStartDoesNotHideDivergenceFromTier(t *testing.T) {
+	for name, tt := range map[string]struct {
+		uploadedEpoch int32
+		wantEnd       int64
+	}{
+		"matching log":  {uploadedEpoch: 0, wantEnd: 8},
+		"divergent log": {uploadedEpoch: 1, wantEnd: 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSet(t, vfs.NewMem(time.Now))
+			s.Apply(image(t, 1, metadata.Broker{ID: self}, state(self, 0, self)))
+			p, err := s.Get("t", 0)
+			succeed(t, err)
+			for range 8 {
+				mustAppend(t, p)
+			}
+			p.newestImage = imageWithUploads(t, 5, tt.uploadedEpoch)
+
+			s.Apply(image(t, 2, metadata.Broker{ID: self}, state(metadata.NoLeader, 2, self)))
+			topic, _ := s.Image().Topic("t")
+			if got := s.RaiseStart(topic, 0, 5); got != 5 {
+				t.Fatalf("the replica reports the start offset %d, but needs 5 to be elected", got)
+			}
+			s.Apply(image(t, 3, metadata.Broker{ID: self}, state(self, 3, self)))
+			succeed(t, p.CheckLeader(3))
+			if got := p.Log().Offsets().LogEnd; got != tt.wantEnd {
+				t.Errorf("the leader's log ends at offset %d, want %d", got, tt.wantEnd)
+			}
+		})
+	}
+}
