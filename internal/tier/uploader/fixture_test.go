@@ -2,6 +2,7 @@ package uploader
 
 import (
 	"bytes"
+	"errors"
 	"log/slog"
 	"slices"
 	"testing"
@@ -94,6 +95,32 @@ func (l *leader) write(n int) {
 		l.must(err)
 		l.written = append(l.written, built)
 	}
+}
+
+func (l *leader) copyOnce() error {
+	_, err := l.Copy(l.t.Context(), l.p)
+	return err
+}
+
+func (l *leader) wantFailedCopy() {
+	l.t.Helper()
+	if err := l.copyOnce(); !errors.Is(err, errDown) {
+		l.t.Fatalf("Copy returned %v, want %v", err, errDown)
+	}
+}
+
+// isPut reports whether a call writes an object of the given kind for the partition.
+func (l *leader) isPut(c buckettest.Call, kind tier.Kind) bool {
+	_, got, ok := l.folder.Parse(c.Key)
+	return c.Op == buckettest.Put && ok && got == kind
+}
+
+// prove records the result of this broker's store verification.
+func (l *leader) prove(s tier.Standing) {
+	l.t.Helper()
+	id := l.o.Controller.Image().TierIdentity()
+	_, err := l.o.Controller.ProveTier(l.t.Context(), id, id, tier.Proof{Standing: s, Store: id.Store})
+	l.must(err)
 }
 
 // settle runs a minute of rounds, and returns the error of the status.

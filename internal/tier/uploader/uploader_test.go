@@ -178,24 +178,34 @@ func TestSwitchOffAndOn(t *testing.T) {
 // The user mounts the share over the leader's own folder, and has copied that too early.
 func TestLateProofsDeleteNothingThatTheStoreLacks(t *testing.T) {
 	l := newLeader(t)
-	prove := func(s tier.Standing) {
-		id := l.o.Controller.Image().TierIdentity()
-		_, err := l.o.Controller.ProveTier(t.Context(), id, id, tier.Proof{Standing: s, Store: id.Store})
-		l.must(err)
-	}
-	prove(tier.Asking)
+	l.prove(tier.Asking)
 	l.write(7)
 	l.want(0, 0, 7)
 	key := l.folder.Key(l.p.Tier().Stamp, tier.KindManifest)
 	manifest, _ := l.bucket.Object(key)
 	l.bucket.Remove(key)
-	prove(tier.Shared)
+	l.prove(tier.Shared)
 	if l.settle() == nil {
 		t.Error("the status has no error")
 	}
 	l.wantOffsets(0, 0, 7)
 	l.bucket.Set(key, manifest)
 	l.want(0, 6, 7)
+}
+
+// When a replica verifies the store again, reading the manifest is enough to continue uploads and local retention.
+func TestRepeatedStoreVerificationNeedsNoListing(t *testing.T) {
+	l := filled(t)
+	l.bucket.Before(buckettest.Fail(errDown, buckettest.List))
+	l.prove(tier.Asking)
+	l.write(3)
+	_ = l.settle() // garbage collection needs a listing
+	l.wantOffsets(0, 30, 33)
+
+	l.prove(tier.Shared)
+	l.write(3)
+	_ = l.settle()
+	l.wantOffsets(0, 36, 36)
 }
 
 // The pointer has the time of the last upload, which is in the future after a jump back, or for a leader whose clock is behind.
