@@ -3,10 +3,13 @@ package api
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller/metadata"
+	"blumfeld/internal/bucket/buckettest"
+	"blumfeld/internal/tier/uploader"
 )
 
 // deletion is one partition of a DeleteRecords request.
@@ -70,4 +73,27 @@ func TestDeleteRecords(t *testing.T) {
 			equal(t, fmt.Sprint("version ", v, ": ", c.what), lowWatermarks(ask[*kmsg.DeleteRecordsResponse](f, deleteRecordsRequest(v, c.ask...))), c.want)
 		}
 	})
+}
+
+// After a metadata restore, the bucket can have records below the local log start offset although there is no tier
+// pointer. They become readable when the leader adopts the manifest, so they must not be reported as deleted.
+func TestDeleteRecordsReportsStartOfTierPointer(t *testing.T) {
+	f := newFixture(t)
+	f.Tier = uploader.New(uploader.Options{
+		Controller: f.Controller,
+		Bucket:     new(buckettest.Mem),
+		Now:        time.Now,
+		Policy: func(*metadata.Image, *metadata.Topic) uploader.Policy {
+			return uploader.Policy{DeleteOnDisable: true}
+		},
+	})
+	topic := f.topic("t", 1)
+	f.append("t", 0, 1, 2, 3, 4, 5)
+	if _, err := f.partition("t", 0).DeleteRecordsBefore(4); err != nil { // as local retention does
+		t.Fatal(err)
+	}
+
+	response := ask[*kmsg.DeleteRecordsResponse](f, deleteRecordsRequest(2, deletion{"t", 0, 2}))
+	equal(t, "response", lowWatermarks(response), []string{"t-0 e0 low 2"})
+	equal(t, "start offset in the tier pointer", f.Controller.Image().Tier(topic.ID, 0).Start, int64(2))
 }
