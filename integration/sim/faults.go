@@ -58,9 +58,6 @@ func Faults() []Fault {
 }
 
 func (o Options) faults() []Fault {
-	if o.Only != nil {
-		return slices.Clone(o.Only)
-	}
 	if !o.Tiered {
 		return Faults()
 	}

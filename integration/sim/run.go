@@ -21,7 +21,6 @@ import (
 type Options struct {
 	Seed    uint64
 	Trace   io.Writer // gets a line for each important step; nil: none
-	Only    []Fault   // faults to choose from, at least four; nil: all
 	Without []Fault   // faults that do not happen
 	Balance bool      // the cluster moves replicas by itself
 	Tiered  bool      // the topic has tiered storage; not together with Balance

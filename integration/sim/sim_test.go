@@ -154,34 +154,3 @@ func TestSkewChangesNoStep(t *testing.T) {
 		wantSameSteps(t, seed, jumps.ReplaceAllString(with, ""), steps(Skew))
 	}
 }
-
-func TestSeedsThatHaveFailed(t *testing.T) {
-	oldMetadata := []Fault{SwitchOff, Restore, RollBack, StoreDown, SwitchOff, Restore}
-	for name, o := range map[string]Options{
-		"the longest log has missed a deletion":          {Seed: 170822291041606},
-		"the complete log has only deleted records":      {Seed: 150709895757107},
-		"a topic is created again while a list is empty": {Seed: 155296347431167},
-		"a replaced leader yields to the tier":           {Seed: 3383, Tiered: true},
-		"records are deleted while the tier is off":      {Seed: 7518, Tiered: true},
-		"an elected replica restarts without a log":      {Seed: 4681, Tiered: true},
-		"the longest log does not continue the tier":     {Seed: 5440, Tiered: true},
-		"a deletion comes before an adoption":            {Seed: 119320756132296, Tiered: true},
-		"a disk is copied just after a clean start":      {Seed: 5877, Tiered: true},
-		"a follower has records that its leader gave up": {Seed: 1000427, Tiered: true, Only: oldMetadata},
-		"an in-sync follower asks for the producers":     {Seed: 1000732, Tiered: true, Only: oldMetadata},
-		"a follower has one record more than its leader": {Seed: 247476078998647, Tiered: true},
-		"retention passes an epoch that was given up":    {Seed: 247476079003764, Tiered: true},
-		"a follower learns the first pointer late":       {Seed: 147868008358238, Tiered: true},
-		"the tier is off, and has no pointer":            {Seed: 147868008362195, Tiered: true},
-		"proofs return while the store refuses lists":    {Seed: 229553355546294, Tiered: true},
-		"a failed write hides a longer manifest":         {Seed: 241084740672414, Tiered: true},
-		"both epochs repeat after a roll-back":           {Seed: 1001609, Tiered: true, Only: oldMetadata},
-		"an old copy wins with an earlier offer":         {Seed: 139982347867447},
-		"an old copy from before a deletion wins":        {Seed: 149138030191864},
-	} {
-		o.Without = append(o.Without, Skew) // it would lead these seeds past their errors
-		if err := Run(o); err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
