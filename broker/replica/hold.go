@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/lineage"
@@ -111,7 +112,8 @@ func (s *Set) Lineage(t *metadata.Topic, partition int32) lineage.Lineage {
 }
 
 // LogEnd returns a replica's latest leader epoch and log end offset, each -1 if unavailable. ok is false if the Set has
-// not applied the partition's leader epoch yet.
+// not applied the partition's leader epoch yet, or if a log that may have committed records is only temporarily
+// unavailable. An election without that log could truncate the last copy of those records.
 func (s *Set) LogEnd(t *metadata.Topic, partition int32) (epoch int32, end int64, ok bool) {
 	applied, ok := s.Image().TopicByID(t.ID)
 	if !ok || int(partition) >= len(applied.Partitions) {
@@ -122,7 +124,8 @@ func (s *Set) LogEnd(t *metadata.Topic, partition int32) (epoch int32, end int64
 	}
 	p, err := s.GetByID(t.ID, t.Name, partition)
 	if err != nil {
-		return -1, -1, true
+		mustWait := logstore.IsTransient(err) && slices.Contains(t.Partitions[partition].Crashed, s.opts.NodeID)
+		return -1, -1, !mustWait
 	}
 	if p.generation != t.Partitions[partition].History { // the log is from another mirror generation
 		return 0, 0, false
