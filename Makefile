@@ -136,7 +136,7 @@ compat: ## test with real clients; QUICK=1 skips slow cases; BROKERS=3 starts a 
 bench: ## benchmark against Apache Kafka and update docs/reference/performance.md, its chart and the README table; ROWS=start,durable selects rows; needs java, mvn and 20 GiB of disk; takes about 85 minutes
 	go run ./integration/bench -rows "$(ROWS)" -report docs/reference/performance.md -readme README.md
 
-bench-self: ## benchmark Blumfeld against itself, and fail if either side wins; ROWS selects rows; takes about 40 minutes
+bench-self: ## benchmark Blumfeld against itself, and fail if either side wins; ROWS selects rows; takes about 55 minutes
 	go run ./integration/bench -self -rows "$(ROWS)"
 
 bench-queues: ## benchmark key order in a share group and update docs/reference/performance.md; takes about 15 minutes
