@@ -24,16 +24,19 @@ import (
 
 var (
 	chaosSeed  = flag.Uint64("chaos.seed", 0, "run TestClusterChaos only with this seed")
-	chaosSeeds = flag.Uint64("chaos.seeds", 20, "number of seeds of TestClusterChaos")
+	chaosSeeds = flag.Uint64("chaos.seeds", 0, "number of new seeds for TestClusterChaos; 0 runs a few fixed ones")
 )
 
 // TestClusterChaos runs several Controllers on one store. Brokers are killed, hang and restart. The active controller changes, and
 // the old controller notices this late. Leaders propose random ISRs. The value of min.insync.replicas changes. Transactions are
 // slow or fail. Afterwards historyCheck checks every state that the store ever had.
 func TestClusterChaos(t *testing.T) {
-	first, last := uint64(1), *chaosSeeds
+	first, last := uint64(1), uint64(20)
 	if *chaosSeed != 0 {
 		first, last = *chaosSeed, *chaosSeed
+	} else if *chaosSeeds > 0 {
+		first = rand.Uint64() >> 16
+		last = first + *chaosSeeds - 1
 	}
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
