@@ -122,7 +122,7 @@ func command(ctx context.Context, name string, args ...string) *exec.Cmd {
 }
 
 // endsMessage matches the lines that do not belong to the message of the FAIL line before them.
-var endsMessage = regexp.MustCompile(`^(PASS |slow: |\d+ passed, \d+ failed)`)
+var endsMessage = regexp.MustCompile(`^(PASS |(slow|retried|left out|expected failure|another level): |\d+ passed, \d+ failed)`)
 
 // echo copies lines to `out` and collects the failures. It returns the last line.
 func (c *client) echo(out io.Writer, r io.Reader) (last string, err error) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	_ "embed"
 	"fmt"
 	"hash/fnv"
 	"os"
@@ -8,6 +9,11 @@ import (
 	"slices"
 	"strings"
 )
+
+// allAreas is a file because the release check reads it too.
+//
+//go:embed areas
+var allAreas string
 
 // method is a test method. It is one test, or one for each set of its parameters.
 type method struct {
@@ -22,7 +28,7 @@ func (m method) String() string {
 // readCatalog reads the lists that `install` has written, for the given areas or for all.
 func readCatalog(target string, areas []string) (methods []method, err error) {
 	if len(areas) == 0 {
-		areas = []string{"clients", "core", "server", "tools", "streams"}
+		areas = strings.Fields(allAreas)
 	}
 	for _, area := range areas {
 		files, _ := filepath.Glob(filepath.Join(target, "*", area+".tests"))

@@ -59,7 +59,11 @@ func run(ctx context.Context, r *report.Report, wanted []string) (err error) {
 	if err := errors.Join(laneErr, limitErr, triesErr, catalogErr, reasonsErr); err != nil {
 		return err
 	}
-	if err := known.check(methods); err != nil && os.Getenv("AREAS") == "" {
+	catalog, err := readCatalog(filepath.Join(here, "target"), nil)
+	if err != nil {
+		return err
+	}
+	if err := known.check(catalog); err != nil {
 		return err
 	}
 	methods = choose(methods, wanted, os.Getenv("QUICK") == "1")
@@ -83,6 +87,7 @@ func run(ctx context.Context, r *report.Report, wanted []string) (err error) {
 		todo := methods
 		if try > 0 || os.Getenv("FAILED") == "1" {
 			todo = s.results.unexpected(methods, known)
+			s.results.reportRetries(r, todo, known)
 		}
 		if err := s.runAll(ctx, todo); err != nil {
 			return err

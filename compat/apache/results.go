@@ -35,13 +35,12 @@ type results struct {
 	dir     string
 	mu      sync.Mutex
 	last    map[string][]result
-	runs    map[string]int // in this run of the command
 	journal *os.File
 	err     error
 }
 
 func openResults(dir string) (r *results, err error) {
-	r = &results{dir: dir, last: map[string][]result{}, runs: map[string]int{}}
+	r = &results{dir: dir, last: map[string][]result{}}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
@@ -77,7 +76,6 @@ func (r *results) write(e result) {
 func (r *results) begin(m method) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.runs[m.String()]++
 	r.write(result{test: m.String(), word: begun})
 }
 
@@ -128,6 +126,17 @@ func (r *results) unexpected(methods []method, known reasons) []method {
 	})
 }
 
+// reportRetries prints the unexpected results of methods before another attempt replaces them.
+func (r *results) reportRetries(to *report.Report, methods []method, known reasons) {
+	for _, m := range methods {
+		for _, e := range r.last[m.String()] {
+			if _, err := known.judge(e); err != nil {
+				to.Note(report.Retried, e.test, err.Error())
+			}
+		}
+	}
+}
+
 // report prints the verdict of each test, and the counts of each area.
 func (r *results) report(to *report.Report, methods []method, known reasons) {
 	var areas []string
@@ -136,17 +145,20 @@ func (r *results) report(to *report.Report, methods []method, known reasons) {
 		if !slices.Contains(areas, m.area) {
 			areas = append(areas, m.area)
 		}
-		if r.runs[m.String()] > 1 {
-			fmt.Fprintf(to.W, "repeated: %v\n", m)
-		}
 		for _, e := range r.last[m.String()] {
 			column, err := known.judge(e)
 			counts[[2]string{m.area, column}]++
 			counts[[2]string{"all", column}]++
-			if column == passed || column == failed {
+			why, _ := known.of(e.test)
+			switch column {
+			case passed, failed:
 				to.Case(e.test, err)
-			} else if column == otherLevel {
-				fmt.Fprintf(to.W, "another level: %s: %s\n", e.test, e.message)
+			case otherLevel:
+				to.Note(report.OtherLevel, e.test, e.message)
+			case departure, onKafka:
+				to.Note(report.ExpectedFailure, e.test, why.text)
+			case needs:
+				to.Note(report.LeftOut, e.test, "needs "+why.text)
 			}
 		}
 	}

@@ -74,3 +74,19 @@ func TestAnotherLevelIsNamedAndIsNoPass(t *testing.T) {
 		}
 	}
 }
+
+func TestRetriesAndExpectedFailuresAreNamed(t *testing.T) {
+	r, batch := replay(t, "fail|one[1]|timeout; fail|one[2]|x; pass|one[3]|; fail|two|y")
+	known := reasons{"a.B.one[2]": {departure, "metadata.version"}, "a.B.two": {needs, "a plugin"}}
+	var out strings.Builder
+	r.reportRetries(&report.Report{W: &out}, batch, known)
+	if want := "retried: a.B.one[1]: timeout\n"; out.String() != want {
+		t.Errorf("got %q, want %q", &out, want)
+	}
+	r.report(&report.Report{W: &out}, batch, known)
+	for _, want := range []string{"expected failure: a.B.one[2]: metadata.version", "left out: a.B.two: needs a plugin"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%q is missing in\n%s", want, &out)
+		}
+	}
+}

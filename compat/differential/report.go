@@ -64,7 +64,7 @@ func (r *report) results(runs []*run, kafka, ours map[*run]result, allowed []*di
 		if len(problems) > 0 && r.chances > 0 {
 			r.chances--
 			r.again = append(r.again, name)
-			fmt.Printf("runs again: %s: %s\n", of, strings.Join(merged(problems), "; "))
+			fmt.Printf("retried: %s: %s\n", of, strings.Join(merged(problems), "; "))
 		} else {
 			r.line(of, merged(problems))
 		}

@@ -36,7 +36,16 @@ func main() {
 			r.Case(fmt.Sprintf("%s (%d tests)", dir, count), err)
 		}
 	}
+	for _, file := range unsupported() {
+		r.Note(report.LeftOut, file, "an unsupported optional feature")
+	}
 	os.Exit(r.End())
+}
+
+// unsupported lists the tests of optional features that the validator lacks: asserting `format` and `contentMediaType`,
+// and rejecting 1.0 as an integer in draft 4.
+func unsupported() []string {
+	return []string{"draft2020-12/optional/format-assertion.json", "draft7/optional/content.json", "draft4/optional/zeroTerminatedFloats.json"}
 }
 
 // references returns the documents that the suite expects on a server. Nothing is served: the address is only their name.
@@ -68,9 +77,7 @@ func runDirectory(suite fs.FS, dir, draft string, others []codec.Reference) (cou
 	if len(files) == 0 {
 		return 0, errors.Join(errors.New("there are no tests"), err)
 	}
-	// These optional features are missing: `format` and `contentMediaType` as assertions, and that 1.0 is no integer in draft 4.
-	missing := []string{"draft2020-12/optional/format-assertion.json", "draft7/optional/content.json", "draft4/optional/zeroTerminatedFloats.json"}
-	files = slices.DeleteFunc(files, func(file string) bool { return slices.Contains(missing, file[len("tests/"):]) })
+	files = slices.DeleteFunc(files, func(file string) bool { return slices.Contains(unsupported(), file[len("tests/"):]) })
 	for _, file := range files {
 		var groups []group
 		text, err := fs.ReadFile(suite, file)

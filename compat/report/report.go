@@ -28,6 +28,21 @@ func (r *Report) Case(name string, err error) {
 	fmt.Fprintf(r.W, "FAIL %s: %s\n", name, strings.ReplaceAll(err.Error(), "\n", "\n    "))
 }
 
+// Kind classifies a note. The release check publishes the number of notes of each kind.
+type Kind string
+
+const (
+	Retried         Kind = "retried"          // the case failed and runs again
+	LeftOut         Kind = "left out"         // the case does not apply
+	ExpectedFailure Kind = "expected failure" // the case failed for a documented reason
+	OtherLevel      Kind = "another level"    // the case passed, but not at the feature level that it requested
+)
+
+// Note prints an outcome that counts as neither passed nor failed.
+func (r *Report) Note(kind Kind, name, reason string) {
+	fmt.Fprintf(r.W, "%s: %s: %s\n", kind, name, strings.ReplaceAll(reason, "\n", "\n    "))
+}
+
 // End prints the numbers of passed and failed cases. It returns the exit code: 0 if at
 // least one case passed and no case failed.
 func (r *Report) End() int {
