@@ -1,11 +1,8 @@
 # Build and test targets. Run `make help` for a list, and see CONTRIBUTING.md for when to use them.
 
 FUZZTIME ?= 60s
-ROUNDS ?= 10
-HISTORIES ?= 2m
-TXNS ?= 5m
-OPERATORS ?= 100
-SEEDS ?= 5000
+# Extra flags for go test, such as -v.
+TESTFLAGS ?=
 SEED ?= 0
 PARTITIONS ?= 10000
 IDLE ?= 3m
@@ -31,7 +28,7 @@ LONG_PACKAGES = $(call ADDED_BY,synctests,long)
 SYSTEM_PACKAGES = $(filter-out %/compat/tier %/compat/mirror %/compat/windows,$(call ADDED_BY,,system))
 
 .DEFAULT_GOAL := help
-.PHONY: help build install uninstall install-jars install-wheel install-npm dist cluster image test test-long coverage vulncheck check-all test-system failover race race-core fuzz lint platforms compat bench bench-self bench-queues soak torture update scale scale-cluster
+.PHONY: help build install uninstall install-jars install-wheel install-npm dist cluster image test test-long coverage vulncheck check-all release-check test-system failover race race-core fuzz lint platforms compat bench bench-self bench-queues soak torture update scale scale-cluster
 
 help: ## list all targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -78,10 +75,10 @@ image: ## build the container image IMAGE=blumfeld; needs docker, podman or buil
 # The synctests tag makes franz-go block on channels instead of mutexes, which testing/synctest's fake clock requires.
 # Linking the test binaries takes much of the time, and a higher GOGC speeds it up.
 test: ## run the fast tests; they need only Go
-	GOGC=300 go test -tags synctests ./...
+	GOGC=300 go test $(TESTFLAGS) -tags synctests ./...
 
 test-long: ## run the tests with the long build tag: in-process clusters, simulations, and tests that compile the binary
-	go test -tags synctests,long -timeout 40m $(LONG_PACKAGES)
+	go test $(TESTFLAGS) -tags synctests,long -timeout 40m $(LONG_PACKAGES)
 
 coverage: ## run the in-process tests, write coverage.out and coverage.html, and print the product's statement coverage
 	go test -tags synctests,long -timeout 60m -coverprofile coverage.out \
@@ -95,8 +92,11 @@ vulncheck: ## check the dependencies against the Go vulnerability database; need
 check-all: ## run all suites except torture, soak, scale and bench, and print their durations; FAILED=1 reruns failed suites; QUICK=1 skips slow client tests
 	@.ci/all
 
+release-check: ## run each suite that has not passed on the current product code, and update docs/reference/test-results.md; PARTS="soak apache-*" selects suites; AGAIN=1 also runs those that have passed
+	@.ci/release
+
 test-system: ## run the tests with the system build tag: real processes, multiple etcd voters, network namespaces
-	go test -tags system -timeout 40m $(SYSTEM_PACKAGES)
+	go test $(TESTFLAGS) -tags system -timeout 40m $(SYSTEM_PACKAGES)
 
 failover: ## run the system tests that kill brokers and controllers under load
 	go test -tags system ./integration/node -run '^TestKilled'
@@ -106,8 +106,8 @@ race-core: ## run the log, replication and connection tests under the race detec
 	go test -race -tags synctests,long ./logstore/... ./broker/replica/... ./broker/server
 
 race: ## run the fast and long tests and the tests that access etcd internals under the race detector
-	go test -race -tags synctests,long -timeout 30m ./...
-	go test -race -tags synctests,system ./controller/etcd -run 'OldCopy|FarBehind'
+	go test $(TESTFLAGS) -race -tags synctests,long -timeout 30m ./...
+	go test $(TESTFLAGS) -race -tags synctests,system ./controller/etcd -run 'OldCopy|FarBehind'
 
 fuzz: ## run each fuzz target for a duration (FUZZTIME=60s) or a number of inputs (FUZZTIME=5000x)
 	@integration/fuzz $(FUZZTIME)
@@ -155,4 +155,4 @@ update: ## test a rolling upgrade from the last release in compat/promises/commi
 	go test -tags history ./compat/promises -count=1 -timeout 30m -v -run '^TestUpdate$$' -seed $(SEED)
 
 torture: ## run long tests with random faults; SEEDS=5000 sets the number of simulated clusters, with and without tiered storage, and scales the other fake-time tests; HISTORIES=2m and TXNS=5m set the duration of the logstore and transaction tests; ROUNDS=10 sets the kills per process test, and half the number of power losses on ext4; OPERATORS=100 sets the number of operator histories; SEED=n replays a seed; FAILED=1 reruns failed suites
-	@SEED=$(SEED) SEEDS=$(SEEDS) ROUNDS=$(ROUNDS) HISTORIES=$(HISTORIES) OPERATORS=$(OPERATORS) TXNS=$(TXNS) .ci/torture
+	@.ci/torture

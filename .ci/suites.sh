@@ -1,9 +1,10 @@
 # shellcheck shell=bash
-# Helpers shared by `run`, `all` and `torture`. A failed suite does not stop the remaining suites.
+# Helpers shared by `run`, `all`, `torture` and `release`. A failed suite does not stop the remaining suites.
 
-# Holds the logs of the latest run. FAILED=1 skips the suites that already passed.
+# Holds the logs of the latest run. FAILED=1 skips the suites that already passed. A script that resumes by itself
+# sets keep_logs.
 results=.ci/results/${0##*/}
-[[ ${FAILED:-} == 1 ]] || rm -rf "$results"
+[[ ${FAILED:-} == 1 || ${keep_logs:-} ]] || rm -rf "$results"
 mkdir -p "$results" || exit 1
 suites=() earlier='' left_out=''
 trap 'exit 130' INT
@@ -81,7 +82,7 @@ summary() {
     printf '\nFAILED: %s\n' "$name"
     failures "$results/$name.log" | cut -c 1-400 | head -n 80
   done
-  ((failed == 0)) || printf '\nFAILED=1 reruns only the failed suites.\n'
+  [[ $failed == 0 || ${keep_logs:-} ]] || printf '\nFAILED=1 reruns only the failed suites.\n'
   printf '%d passed, %d failed\n' $((${#suites[@]} - failed)) "$failed"
   ((failed == 0))
 }

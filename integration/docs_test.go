@@ -27,7 +27,7 @@ func TestLinksResolve(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && (name == "dist" || slices.Contains([]string{".git", ".venv", "node_modules", "target", "testdata"}, d.Name())) {
+		if d.IsDir() && (name == "dist" || name == ".ci/results" || slices.Contains([]string{".git", ".venv", "node_modules", "target", "testdata"}, d.Name())) {
 			return fs.SkipDir
 		}
 		if !d.Type().IsRegular() || name == "blumfeld" || path.Ext(name) == ".webp" {

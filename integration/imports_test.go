@@ -234,7 +234,8 @@ var allowed = map[string][]string{
 	"compat/report":         {},
 	"compat/streams":        {"compat/broker", "compat/kafka", "compat/report", "integration/process"}, // some cases kill a broker; a tool of Apache Kafka resets the offsets of Streams applications
 	"integration":           {},
-	"integration/bench":     {"integration/process", "security/certs"},
+	"integration/release":   {"compat/report", "integration/internal/markdown"},
+	"integration/bench":     {"integration/internal/markdown", "integration/process", "security/certs"},
 	"integration/dist":      {"internal/version"}, // the packages have the version of the program
 	"integration/memnet":    {},                   // memnet owns the network of the tests in testing/synctest
 	"integration/namespace": {},                   // namespace owns the private networks of tests
@@ -348,6 +349,7 @@ var allowed = map[string][]string{
 	"compat/queues":                   {"compat/report", "integration/process"},
 	"examples/queue":                  {},
 	"integration/internal/queuecheck": {},
+	"integration/internal/markdown":   {},
 	"internal/queue":                  {"protocol/batch"},
 	"internal/queue/queuestatus":      {"internal/queue"},
 	"logstore/internal/journal":       {},

@@ -5,7 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"blumfeld/integration/internal/markdown"
 )
+
+const mainSection, queueSection markdown.Section = "make bench", "make bench-queues"
 
 // files names the pages that a run writes. Either may be empty. The samples and the chart are beside the report.
 type files struct{ report, readme string }
@@ -16,7 +20,7 @@ func scratchFiles(dir string) (files, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return f, err
 	}
-	empty := []byte(mainSection.begin() + mainSection.end())
+	empty := []byte(mainSection.Empty())
 	return f, errors.Join(os.WriteFile(f.report, empty, 0o644), os.WriteFile(f.readme, empty, 0o644))
 }
 
@@ -27,14 +31,14 @@ func (f files) beside(extension string) string {
 // read returns the samples of earlier runs, and checks that the pages have their markers.
 func (f files) read() (results, error) {
 	if f.readme != "" {
-		if _, err := mainSection.read(f.readme); err != nil {
+		if _, err := mainSection.Read(f.readme); err != nil {
 			return results{}, err
 		}
 	}
 	if f.report == "" {
 		return results{}, nil
 	}
-	if _, err := mainSection.read(f.report); err != nil {
+	if _, err := mainSection.Read(f.report); err != nil {
 		return results{}, err
 	}
 	return readResults(f.beside(".csv"))
@@ -58,10 +62,10 @@ func (f files) render(r results) (err error) {
 		chart := f.beside(".svg")
 		err = errors.Join(
 			os.WriteFile(chart, []byte(r.chart()), 0o644),
-			mainSection.write(f.report, r.page(filepath.Base(chart))))
+			mainSection.Write(f.report, r.page(filepath.Base(chart))))
 	}
 	if f.readme != "" {
-		err = errors.Join(err, mainSection.write(f.readme, r.readme()))
+		err = errors.Join(err, mainSection.Write(f.readme, r.readme()))
 	}
 	return err
 }

@@ -149,7 +149,7 @@ func measureQueues(ctx context.Context, o options) error {
 		if o.binary != "" || o.rounds < leastRounds {
 			return fmt.Errorf("the page needs a build of this tree, and at least %d rounds", leastRounds)
 		}
-		if _, err := queueSection.read(o.report); err != nil {
+		if _, err := queueSection.Read(o.report); err != nil {
 			return err
 		}
 	}
@@ -183,7 +183,7 @@ func measureQueues(ctx context.Context, o options) error {
 	if o.report == "" {
 		return missed
 	}
-	return errors.Join(missed, queueSection.write(o.report, text))
+	return errors.Join(missed, queueSection.Write(o.report, text))
 }
 
 func (t queueTrial) run(ctx context.Context, _ load, b *broker) ([]measured, error) {

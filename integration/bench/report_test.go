@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"blumfeld/integration/internal/markdown"
 )
 
 func TestTable(t *testing.T) {
@@ -154,8 +156,8 @@ func TestPublishedPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	prose := string(page)
-	for _, s := range []section{mainSection, queueSection} {
-		before, _, after, err := s.cut(prose)
+	for _, s := range []markdown.Section{mainSection, queueSection} {
+		before, _, after, err := s.Cut(prose)
 		if err != nil {
 			t.Fatal(err)
 		}
