@@ -8,12 +8,12 @@ import blumfeld.compat.harness.Records;
 import blumfeld.compat.harness.Sharing;
 import blumfeld.compat.harness.Transactions;
 import blumfeld.compat.harness.Varargs;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.ListShareGroupOffsetsSpec;
@@ -109,18 +109,17 @@ class ShareConsumers {
                 KafkaShareConsumer<String, String> two = explicit(group)) {
             Records.produce(partition.topic(), 0, IntStream.range(0, 20).mapToObj(Integer::toString).toArray(String[]::new));
             List<ConsumerRecord<String, String>> first = Sharing.poll(one, 1);
-            Set<Long> seen = offsets(first);
             // The first member still has its records. So the second member gets only other records.
+            List<ConsumerRecord<String, String>> second = Sharing.poll(two, 1);
+            Set<Long> seen = new TreeSet<>();
+            acceptUnseen(two, second, seen);
+            open(20 - second.size(), group);
+            acceptUnseen(one, first, seen);
+            // Either member may have prefetched records, which the other cannot get until their locks expire.
             while (seen.size() < 20) {
-                for (ConsumerRecord<String, String> record : Sharing.poll(two, 1)) {
-                    assertTrue(seen.add(record.offset()), () -> record.offset() + " has two owners");
-                    two.acknowledge(record);
-                }
+                acceptUnseen(one, one.poll(Duration.ofMillis(200)).records(partition), seen);
+                acceptUnseen(two, two.poll(Duration.ofMillis(200)).records(partition), seen);
             }
-            committed(two);
-            open(first.size(), group);
-            first.forEach(one::acknowledge);
-            committed(one);
             open(0, group);
         }
     }
@@ -203,7 +202,16 @@ class ShareConsumers {
                 .partitionsToOffsetInfo(group).get().get(partition).lag()));
     }
 
-    private static Set<Long> offsets(List<ConsumerRecord<String, String>> records) {
-        return records.stream().map(ConsumerRecord::offset).collect(Collectors.toCollection(TreeSet::new));
+    /** Accepts records, and asserts that each is delivered for the first time. */
+    private static void acceptUnseen(KafkaShareConsumer<String, String> consumer, List<ConsumerRecord<String, String>> records, Set<Long> seen) {
+        if (records.isEmpty()) {
+            return;
+        }
+        for (ConsumerRecord<String, String> record : records) {
+            assertEquals(Optional.of((short) 1), record.deliveryCount(), () -> record.offset() + " was redelivered");
+            assertTrue(seen.add(record.offset()), () -> record.offset() + " has two owners");
+            consumer.acknowledge(record);
+        }
+        committed(consumer);
     }
 }
