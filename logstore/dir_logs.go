@@ -135,7 +135,7 @@ func (d *Dir) loadOpening(l *Log, r *slot, subdir string, mode openMode) error {
 	_, abandoned := d.abandoned[l.tp]
 	d.mu.Unlock()
 
-	loader := loader{Log: l, strict: mode != openAny, topicIDVerified: mode == openFound}
+	loader := newLoader(l, mode)
 	err := loader.load(d.cleanShutdown && !abandoned)
 	claimsDir := mode == openAny && subdir == l.tp.name() && IsTransient(err) // see isClaimed
 	if err != nil {

@@ -606,6 +606,24 @@ func TestCommitRacesWithRecreation(t *testing.T) {
 	f.afterPowerLoss(0, "new 0")
 }
 
+func TestOpenFailsIfRevocationFails(t *testing.T) {
+	f := newJournalFixture(t)
+	f.append(f.log(0), 1, "old 0", "old 1")
+	must(t, f.dir.Delete(f.log(0)))
+	f.inject = func(op vfs.Op) error {
+		if op.Kind == vfs.OpWrite && isJournal(op.Path) {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+	if _, err := f.dir.Open("t", 0, testTopicID, f.cfg); !IsTransient(err) {
+		t.Fatalf("Open returned %v, want a transient error", err)
+	}
+	f.inject = nil
+	f.append(f.log(0), 1, "new 0")
+	f.afterPowerLoss(0, "new 0")
+}
+
 func TestJournalFailures(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind    vfs.OpKind

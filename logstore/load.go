@@ -27,6 +27,12 @@ type loader struct {
 	endRecovered    bool  // the last segment needed recovery despite a clean shutdown
 }
 
+// newLoader gives the log an empty loaded state, so that the caller can close its files wherever loading fails.
+func newLoader(l *Log, mode openMode) loader {
+	l.loaded = newLoaded(&l.logIdentity)
+	return loader{Log: l, strict: mode != openAny, topicIDVerified: mode == openFound}
+}
+
 // load opens or creates the partition directory. Unless the last shutdown was clean, it checks everything from the
 // recovery point on.
 //

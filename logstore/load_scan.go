@@ -71,7 +71,6 @@ func (f *dirListing) mayBeSwapping(path string) bool {
 // scanDir is the first step of loading. It lists the partition directory, completes interrupted swaps and quarantines
 // files that do not belong to the log.
 func (l *loader) scanDir(entry manifest.Log, clean bool) (dirListing, error) {
-	l.loaded = newLoaded(&l.logIdentity)
 	f := dirListing{Log: entry, layout: entry.Layout.Unpack(), clean: clean}
 	if err := l.listFiles(&f); err != nil {
 		return f, err

@@ -176,7 +176,7 @@ func (l *Log) ensureLoaded() error {
 		return err
 	}
 
-	loader := loader{Log: l, strict: true}
+	loader := newLoader(l, openComplete)
 	err := loader.reload(l.dir.entry(l.tp))
 	if err == nil {
 		l.residency.markLoaded()
