@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"blumfeld/controller/metadata"
@@ -104,6 +105,31 @@ func TestNewHistoryOnFullDisk(t *testing.T) {
 			return
 		}
 	}
+}
+
+func TestMirrorResetIsRetriedAfterStalledMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var renamed, recovered atomic.Bool
+		m := withFirstHistory(t, vfs.Inject(vfs.NewMem(time.Now), func(op vfs.Op) error {
+			if op.Kind == vfs.OpRename && op.Path == "/b/t-0" {
+				renamed.Store(true)
+			}
+			if op.Kind == vfs.OpSyncDir && op.Path == "/b" && renamed.Load() && !recovered.Load() {
+				return syscall.EMFILE
+			}
+			return nil
+		}))
+		defer m.close()
+		m.startMove(1)
+		m.set.Apply(inHistory(t, 2, 2, true, self))
+
+		recovered.Store(true)
+		m.waitForMoves()
+		m.set.Reopen()
+		if _, err := m.set.Clear(TopicID{1}, 0); err != nil || m.partition().Log().Offsets().LogEnd != 0 {
+			t.Errorf("the log was not reset: %v", err)
+		}
+	})
 }
 
 func TestNewHistoryDuringMove(t *testing.T) {

@@ -54,7 +54,22 @@ func (s *Set) stopOldGenerations(t *metadata.Topic, h *hostedTopic) {
 		}
 		stopped := s.takeOffline(p, p.Log())
 		if !stopped {
-			s.takeOffline(p, p.Log()) // a directory move just replaced the log; retry with the new one
+			stopped = s.takeOffline(p, p.Log()) // a directory move may just have replaced the log
+		}
+		if !stopped {
+			s.needsRetry.Store(true) // the move cannot stop yet
+		}
+	}
+}
+
+// retryMirrorResets stops the outdated partitions that Apply could not. The caller must hold applyMu and reopen them.
+func (s *Set) retryMirrorResets() {
+	for t := range s.Image().Topics() {
+		s.mu.RLock()
+		h := s.topics[t.Name]
+		s.mu.RUnlock()
+		if h != nil {
+			s.stopOldGenerations(t, h)
 		}
 	}
 }

@@ -243,7 +243,7 @@ func (s *Set) removeOldLog(ctx context.Context, tp topicPartition, m *move, old 
 			err = errors.Join(err, syncErr)
 			return errors.Join(err, old.Dir().CloseAsStray(old))
 		}
-		// The old log may have the only durable copy, so only a shutdown can interrupt the wait.
+		// The old log may have the only durable copy, so it outlasts the cancellation of the move.
 		reportStall()
 		if !backoff.Sleep(s.ctx, flushRetryInterval) {
 			return nil

@@ -3,7 +3,7 @@ package replica
 import "blumfeld/logstore"
 
 // Reopen retries opening the logs that failed with a transient error, such as a full disk. It also retries failed
-// deletions and pending elections.
+// deletions, mirror resets and pending elections.
 func (s *Set) Reopen() {
 	if !s.needsRetry.Swap(false) {
 		return
@@ -13,7 +13,9 @@ func (s *Set) Reopen() {
 	s.retryDeletions()
 	s.retryDuplicates()
 	s.retryElections()
-	s.reopenLocked(logstore.IsTransient)
+	s.retryMirrorResets()
+	s.reopenLocked(func(err error) bool { return logstore.IsTransient(err) || err == errRenewing })
+	s.resumeMoves()
 }
 
 // reopenLocked opens the logs whose last error satisfies shouldRetry. The caller must hold applyMu.
