@@ -166,7 +166,8 @@ func (c *Controller) OfferLogsFrom(
 //
 //   - start advances the log start offset to the given minimum and returns it, so that deleted records stay deleted.
 //   - end returns the last leader epoch and the log end offset, with -1 for a missing value. It returns false until the
-//     replica has seen that the partition is offline, because the log can change until then.
+//     replica has seen that the partition is offline, because the log can change until then, and while the log is
+//     temporarily unavailable.
 //   - terms returns the log's lineage: the history of the leaders that wrote it, which shows whether one log extends
 //     another (see package lineage).
 func (c *Controller) OfferLineages(

@@ -111,9 +111,19 @@ func (s *Set) Lineage(t *metadata.Topic, partition int32) lineage.Lineage {
 	return p.Log().Lineage().Lineage
 }
 
+// mayOpenLater reports whether a log that failed with err may be intact, and only lack disk space or another resource.
+// The contents of an offline directory are unknown, so it could hold any log that is unavailable.
+func (s *Set) mayOpenLater(err error) bool {
+	if logstore.IsTransient(err) {
+		return true
+	}
+	return slices.ContainsFunc(s.opts.Dirs, func(d *logstore.Dir) bool { return logstore.IsTransient(d.Offline()) })
+}
+
 // LogEnd returns a replica's latest leader epoch and log end offset, each -1 if unavailable. ok is false if the Set has
 // not applied the partition's leader epoch yet, or if a log that may have committed records is only temporarily
-// unavailable. An election without that log could truncate the last copy of those records.
+// unavailable. An election without that log could truncate the last copy of those records. In that case
+// end is -1, and the caller must retry without waiting for new metadata.
 func (s *Set) LogEnd(t *metadata.Topic, partition int32) (epoch int32, end int64, ok bool) {
 	applied, ok := s.Image().TopicByID(t.ID)
 	if !ok || int(partition) >= len(applied.Partitions) {
@@ -124,7 +134,7 @@ func (s *Set) LogEnd(t *metadata.Topic, partition int32) (epoch int32, end int64
 	}
 	p, err := s.GetByID(t.ID, t.Name, partition)
 	if err != nil {
-		mustWait := logstore.IsTransient(err) && slices.Contains(t.Partitions[partition].Crashed, s.opts.NodeID)
+		mustWait := s.mayOpenLater(err) && slices.Contains(t.Partitions[partition].Crashed, s.opts.NodeID)
 		return -1, -1, !mustWait
 	}
 	if p.generation != t.Partitions[partition].History { // the log is from another mirror generation

@@ -69,7 +69,7 @@ func (b *Broker) report(sees TopicFilter) status.Report {
 	r := status.Report{Readiness: b.Readiness(), ClusterID: image.ClusterID(), Controller: b.Controller.Leader()}
 	r.Durable = config.Durable.Of(b.Values(image))
 	digest := fnv.New64a()
-	var failed []string
+	var failed, awaited []string
 	for t := range image.Topics() {
 		if !sees(t.Name) {
 			continue
@@ -86,16 +86,28 @@ func (b *Broker) report(sees TopicFilter) status.Report {
 					Place: admin.Place{Topic: t.Name, Partition: int32(i)},
 					Lost:  slices.Contains(p.Awaited, r.Node), Empty: slices.Contains(p.BeganEmpty, r.Node), Electing: electing(p, r.Node),
 				})
+				if r.Reason == "" && b.withholdsLogEnd(t, int32(i)) {
+					awaited = append(awaited, fmt.Sprintf("%s-%d", t.Name, i))
+				}
 			}
 		}
 	}
 	r.Digest = digest.Sum64()
 	r.Problems.Add("log_offline", fmt.Sprintf("log is offline on its leader, broker %d", r.Node), failed,
 		"Check the broker's log output, repair the files, and restart the broker.", status.Repair(r.Node), status.Restart(r.Node))
+	r.Problems.Add("log_offline", fmt.Sprintf("election is waiting for a log that broker %d cannot open", r.Node), awaited,
+		"Check the broker's log output, free disk space, memory or file descriptors, and restart the broker.",
+		status.Repair(r.Node), status.Restart(r.Node))
 	for _, check := range b.Checks {
 		check(&r.Verdict, sees)
 	}
 	return r
+}
+
+// withholdsLogEnd reports whether an election must wait until this broker can open its log.
+func (b *Broker) withholdsLogEnd(t *metadata.Topic, partition int32) bool {
+	_, end, ok := b.Set.LogEnd(t, partition)
+	return !ok && end < 0
 }
 
 // electing reports whether a replica is complete, or takes part in the choice of the longest log.

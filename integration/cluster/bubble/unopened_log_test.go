@@ -36,6 +36,7 @@ func TestElectionWaitsForTemporarilyUnavailableLog(t *testing.T) {
 		}
 		c.StartAll()
 		wait.Pass(time.Minute)
+		c.awaitAdvice("election is waiting for a log that broker 3 cannot open")
 
 		recovered.Store(true)
 		c.AwaitInSync(c.Admin, topic)
