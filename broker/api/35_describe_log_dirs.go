@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"maps"
 	"path"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/replica"
+	"blumfeld/logstore"
 )
 
 // DescribeLogDirs (key 35), versions 0 to 5. Implements KIP-113, KIP-827 (total and usable bytes, version 4), KIP-1066
@@ -35,6 +37,9 @@ func describeLogDirs(_ context.Context, d *Deps, r *Request) Reply {
 			requested[key{t.Topic, p}] = true
 		}
 	}
+	replicas := replicasByDir(d.Partitions, func(p *replica.Partition) bool {
+		return in.Topics == nil || requested[key{p.Topic(), p.ID()}]
+	})
 
 	for _, dir := range d.Partitions.Dirs() {
 		o := kmsg.NewDescribeLogDirsResponseDir()
@@ -53,21 +58,7 @@ func describeLogDirs(_ context.Context, d *Deps, r *Request) Reply {
 			o.TotalBytes = space.Total
 			o.UsableBytes = space.Available
 		}
-		var here []dirReplica
-		for p := range d.Partitions.InDir(dir) {
-			if in.Topics == nil || requested[key{p.Topic(), p.ID()}] {
-				offsets := p.Log().Offsets()
-				lag := max(offsets.HighWatermark-offsets.LogEnd, 0)
-				here = append(here, dirReplica{Partition: p, size: p.Log().Size(), lag: lag})
-			}
-		}
-		for p, future := range d.Partitions.Moves(dir) {
-			if in.Topics == nil || requested[key{p.Topic(), p.ID()}] {
-				lag := p.Log().Offsets().LogEnd - future.Offsets().LogEnd
-				here = append(here, dirReplica{Partition: p, size: future.Size(), lag: lag, future: true})
-			}
-		}
-		o.Topics = describeReplicas(here)
+		o.Topics = describeReplicas(replicas[dir])
 		out.Dirs = append(out.Dirs, o)
 	}
 	return respond(out)
@@ -94,6 +85,33 @@ type dirReplica struct {
 	*replica.Partition
 	size, lag int64 // size in bytes, lag in offsets
 	future    bool  // the broker is copying the replica to this directory
+}
+
+// replicasByDir looks up each replica's current log only once. Listing one directory after another would omit or
+// repeat a replica whose move completes in between.
+func replicasByDir(set *replica.Set, selected func(*replica.Partition) bool) map[*logstore.Dir][]dirReplica {
+	futures := make(map[*replica.Partition]*logstore.Log)
+	for _, dir := range set.Dirs() {
+		maps.Insert(futures, set.Moves(dir))
+	}
+
+	byDir := make(map[*logstore.Dir][]dirReplica)
+	for p := range set.All() {
+		if !selected(p) {
+			continue
+		}
+		log := p.Log()
+		offsets := log.Offsets()
+		current := dirReplica{Partition: p, size: log.Size(), lag: max(offsets.HighWatermark-offsets.LogEnd, 0)}
+		byDir[log.Dir()] = append(byDir[log.Dir()], current)
+
+		if future := futures[p]; future != nil && future.Dir() != log.Dir() {
+			lag := max(offsets.LogEnd-future.Offsets().LogEnd, 0)
+			moving := dirReplica{Partition: p, size: future.Size(), lag: lag, future: true}
+			byDir[future.Dir()] = append(byDir[future.Dir()], moving)
+		}
+	}
+	return byDir
 }
 
 // describeReplicas sorts the replicas and groups them by topic.

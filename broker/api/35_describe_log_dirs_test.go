@@ -2,12 +2,15 @@ package api
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/controller"
+	"blumfeld/logstore/vfs"
 	"blumfeld/security/acl"
 )
 
@@ -62,6 +65,31 @@ func TestDescribeLogDirs(t *testing.T) {
 			}
 			if d.IsCordoned {
 				t.Error("the response says that the directory is cordoned")
+			}
+		}
+	})
+}
+
+func TestDescribeLogDirsListsMovingReplicaOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, "log.dirs", "/data,/more")
+		f.topic("a", 1)
+		for _, target := range []int{1, 0} {
+			to := f.Partitions.Dirs()[target]
+			f.observer.Store(new(func(op vfs.Op) {
+				if op.Kind != vfs.OpSpace || op.Path != "/more" {
+					return
+				}
+				f.observer.Store(nil)
+				if err := f.Partitions.Move("a", 0, to); err != nil {
+					t.Error(err)
+				}
+				synctest.Wait()
+			}))
+			got := replicasIn(ask[*kmsg.DescribeLogDirsResponse](f, &kmsg.DescribeLogDirsRequest{Version: 5}))
+			equal(t, "directory after the request", f.partition("a", 0).Log().Dir().Path(), to.Path())
+			if n := strings.Count(fmt.Sprint(got), "a-0"); n != 1 {
+				t.Errorf("during a move to %s, the response lists the replica %d times: %q", to.Path(), n, got)
 			}
 		}
 	})

@@ -45,7 +45,8 @@ type fixture struct {
 	log      *logLines // the lines of Logger
 	// broken has the path of a log directory. Every access to this directory fails, as if
 	// its disk were broken.
-	broken *atomic.Pointer[string]
+	broken   *atomic.Pointer[string]
+	observer *atomic.Pointer[func(vfs.Op)] // called before each file operation
 	// moveRate is the speed at which replicas move to other directories, in bytes per
 	// second.
 	moveRate  *atomic.Int64
@@ -81,7 +82,11 @@ func newFixture(t *testing.T, properties ...string) *fixture {
 	}
 	broken, moveRate := new(atomic.Pointer[string]), new(atomic.Int64)
 	moveRate.Store(1 << 62)
+	observer := new(atomic.Pointer[func(vfs.Op)])
 	disk := vfs.Inject(vfs.NewMem(time.Now), func(op vfs.Op) error {
+		if observe := observer.Load(); observe != nil {
+			(*observe)(op)
+		}
 		if dir := broken.Load(); dir != nil && strings.HasPrefix(op.Path, *dir) {
 			return errors.New("the disk is gone")
 		}
@@ -178,7 +183,7 @@ func newFixture(t *testing.T, properties ...string) *fixture {
 			}
 		}
 	})
-	f := &fixture{T: t, table: NewIndex(Table()), log: lines, broken: broken, moveRate: moveRate, gate: gate, stateGate: states, majority: majority, forgotten: forgotten, storeDown: storeDown, Deps: &Deps{
+	f := &fixture{T: t, table: NewIndex(Table()), log: lines, broken: broken, observer: observer, moveRate: moveRate, gate: gate, stateGate: states, majority: majority, forgotten: forgotten, storeDown: storeDown, Deps: &Deps{
 		NodeID: testNode, InterBrokerListener: testListener, Config: values, Policy: values.Policy(), Controller: c, Partitions: set,
 		Sessions:      NewFetchSessions(10, time.Now),
 		FetchMaxBytes: 1 << 20, ResponseMaxBytes: DefaultResponseMaxBytes, LeaderQuota: throttle.NewQuota(throttle.Unlimited),
