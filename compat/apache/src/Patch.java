@@ -27,6 +27,7 @@ import net.bytebuddy.implementation.MethodDelegation;
 import net.bytebuddy.matcher.ElementMatcher;
 import org.apache.kafka.metadata.storage.Formatter;
 import org.apache.kafka.raft.KafkaRaftClient;
+import org.apache.kafka.server.ServerSocketFactory;
 
 /** Writes versions of Kafka's server classes that call {@link Servers}. They come first on the class path. No class of a test is changed. */
 public final class Patch {
@@ -43,6 +44,7 @@ public final class Patch {
         // Tests ask a broker whether to send it the versions that Kafka has not released. Blumfeld has none.
         new ByteBuddy().redefine(KafkaConfig.class).method(named("unstableApiVersionsEnabled")).intercept(FixedValue.value(false)).make().saveIn(out);
         new ByteBuddy().redefine(Formatter.class).visit(Advice.to(Patch.class).on(named("setScramArguments"))).make().saveIn(out);
+        new ByteBuddy().redefine(ServerSocketFactory.INSTANCE.getClass()).visit(Advice.to(Ports.class).on(named("openServerSocket"))).make().saveIn(out);
     }
 
     private static void delegate(Class<?> server, ElementMatcher<? super MethodDescription> methods, File out) throws IOException {
