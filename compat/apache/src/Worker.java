@@ -39,6 +39,8 @@ public final class Worker implements TestExecutionListener {
 
     private TestPlan plan;
     private long callsAtStart;
+    /** A test that fails during setup can leave its nodes running. Later unit tests must not count as sharing that cluster. */
+    private boolean mayHaveLeaked;
 
     public static void main(String[] args) throws IOException, ClassNotFoundException {
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
@@ -78,7 +80,8 @@ public final class Worker implements TestExecutionListener {
     @Override
     public void executionStarted(TestIdentifier id) {
         if (id.isTest()) {
-            callsAtStart = Servers.tidy() ? -1 : Servers.calls();
+            boolean sharesCluster = Servers.tidy() && !mayHaveLeaked;
+            callsAtStart = sharesCluster ? -1 : Servers.calls();
             print("start", name(id), "");
         }
     }
@@ -97,6 +100,7 @@ public final class Worker implements TestExecutionListener {
             case ABORTED -> "disabled";
             case SUCCESSFUL -> PATCHED && callsAtStart == Servers.calls() ? "unit" : Features.verdict();
         };
+        mayHaveLeaked |= word.equals("fail") && callsAtStart >= 0;
         String crash = Servers.CRASH.getAndSet(null);
         if (crash != null) {
             word = "broken";
