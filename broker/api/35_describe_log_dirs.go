@@ -3,7 +3,6 @@ package api
 import (
 	"cmp"
 	"context"
-	"maps"
 	"path"
 	"path/filepath"
 	"slices"
@@ -13,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"blumfeld/broker/replica"
-	"blumfeld/logstore"
 )
 
 // DescribeLogDirs (key 35), versions 0 to 5. Implements KIP-113, KIP-827 (total and usable bytes, version 4), KIP-1066
@@ -58,7 +56,7 @@ func describeLogDirs(_ context.Context, d *Deps, r *Request) Reply {
 			o.TotalBytes = space.Total
 			o.UsableBytes = space.Available
 		}
-		o.Topics = describeReplicas(replicas[dir])
+		o.Topics = describeReplicas(replicas[dir.Path()])
 		out.Dirs = append(out.Dirs, o)
 	}
 	return respond(out)
@@ -87,28 +85,34 @@ type dirReplica struct {
 	future    bool  // the broker is copying the replica to this directory
 }
 
-// replicasByDir looks up each replica's current log only once. Listing one directory after another would omit or
-// repeat a replica whose move completes in between.
-func replicasByDir(set *replica.Set, selected func(*replica.Partition) bool) map[*logstore.Dir][]dirReplica {
-	futures := make(map[*replica.Partition]*logstore.Log)
+// replicasByDir groups replicas by directory path, and looks up each one's current log only once. Listing one directory
+// after another would omit or repeat a replica whose move completes in between.
+func replicasByDir(set *replica.Set, selected func(*replica.Partition) bool) map[string][]dirReplica {
+	type target struct {
+		dir       string
+		size, end int64
+	}
+	targets := make(map[*replica.Partition]target)
 	for _, dir := range set.Dirs() {
-		maps.Insert(futures, set.Moves(dir))
+		for p, future := range set.Moves(dir) {
+			targets[p] = target{dir.Path(), future.Size(), future.Offsets().LogEnd}
+		}
 	}
 
-	byDir := make(map[*logstore.Dir][]dirReplica)
+	byDir := make(map[string][]dirReplica)
 	for p := range set.All() {
 		if !selected(p) {
 			continue
 		}
 		log := p.Log()
+		dir := log.Dir().Path()
 		offsets := log.Offsets()
 		current := dirReplica{Partition: p, size: log.Size(), lag: max(offsets.HighWatermark-offsets.LogEnd, 0)}
-		byDir[log.Dir()] = append(byDir[log.Dir()], current)
+		byDir[dir] = append(byDir[dir], current)
 
-		if future := futures[p]; future != nil && future.Dir() != log.Dir() {
-			lag := max(offsets.LogEnd-future.Offsets().LogEnd, 0)
-			moving := dirReplica{Partition: p, size: future.Size(), lag: lag, future: true}
-			byDir[future.Dir()] = append(byDir[future.Dir()], moving)
+		if to, moving := targets[p]; moving && to.dir != dir {
+			future := dirReplica{Partition: p, size: to.size, lag: offsets.LogEnd - to.end, future: true}
+			byDir[to.dir] = append(byDir[to.dir], future)
 		}
 	}
 	return byDir
