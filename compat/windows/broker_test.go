@@ -79,7 +79,7 @@ func quiet(t *testing.T, log string) {
 
 // strays returns an error with the files of a log directory that belong neither to the directory itself nor to one of these topics.
 func strays(dir string, topics ...string) error {
-	own := regexp.MustCompile(`^(\.lock|\.kafka_cleanshutdown|meta\.properties|log-manifest(\.format\d)?|broker\.(dirs|stamp|epoch|mark|disposable)|(backup|token)\.sock|[a-z-]+-offset-checkpoint)$`)
+	own := regexp.MustCompile(`^(\.lock|\.kafka_cleanshutdown|meta\.properties|log-manifest(\.format\d)?|broker\.(dirs|stamp|epoch|mark|disposable)|(backup|token)\.sock|[a-z-]+-offset-checkpoint|audit(/changes-\d+\.jsonl)?)$`)
 	ofLog := regexp.MustCompile(`^(.+)-\d+(/(partition\.metadata|(leader-epoch|purge)-checkpoint|(\d{20})\.(log|index|timeindex|txnindex|snapshot|.*\.owner)))?$`)
 	topics = append(topics, "__consumer_offsets", "__transaction_state")
 	var found []string
