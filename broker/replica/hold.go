@@ -120,22 +120,37 @@ func (s *Set) mayOpenLater(err error) bool {
 	return slices.ContainsFunc(s.opts.Dirs, func(d *logstore.Dir) bool { return logstore.IsTransient(d.Offline()) })
 }
 
-// LogEnd returns a replica's latest leader epoch and log end offset, each -1 if unavailable. ok is false if the Set has
-// not applied the partition's leader epoch yet, or if a log that may have committed records is only temporarily
-// unavailable. An election without that log could truncate the last copy of those records. In that case
-// end is -1, and the caller must retry without waiting for new metadata.
-func (s *Set) LogEnd(t *metadata.Topic, partition int32) (epoch int32, end int64, ok bool) {
+// BlocksElection reports whether an election must wait for this replica, because its log may have committed records and
+// is only temporarily unavailable. An election without that log could truncate the last copy of those records.
+func (s *Set) BlocksElection(t *metadata.Topic, partition int32) bool {
+	if !s.hasAppliedEpoch(t, partition) {
+		return false
+	}
+	_, err := s.GetByID(t.ID, t.Name, partition)
+	return err != nil && s.mustAwaitLog(t.Partitions[partition], err)
+}
+
+func (s *Set) mustAwaitLog(state metadata.PartitionState, openErr error) bool {
+	return slices.Contains(state.Crashed, s.opts.NodeID) && s.mayOpenLater(openErr)
+}
+
+func (s *Set) hasAppliedEpoch(t *metadata.Topic, partition int32) bool {
 	applied, ok := s.Image().TopicByID(t.ID)
 	if !ok || int(partition) >= len(applied.Partitions) {
-		return 0, 0, false
+		return false
 	}
-	if applied.Partitions[partition].LeaderEpoch != t.Partitions[partition].LeaderEpoch {
+	return applied.Partitions[partition].LeaderEpoch == t.Partitions[partition].LeaderEpoch
+}
+
+// LogEnd returns a replica's latest leader epoch and log end offset, each -1 if unavailable. ok is false if the result
+// must not be reported: the Set has not applied the partition's leader epoch yet, or [Set.BlocksElection] is true.
+func (s *Set) LogEnd(t *metadata.Topic, partition int32) (epoch int32, end int64, ok bool) {
+	if !s.hasAppliedEpoch(t, partition) {
 		return 0, 0, false
 	}
 	p, err := s.GetByID(t.ID, t.Name, partition)
 	if err != nil {
-		mustWait := s.mayOpenLater(err) && slices.Contains(t.Partitions[partition].Crashed, s.opts.NodeID)
-		return -1, -1, !mustWait
+		return -1, -1, !s.mustAwaitLog(t.Partitions[partition], err)
 	}
 	if p.generation != t.Partitions[partition].History { // the log is from another mirror generation
 		return 0, 0, false

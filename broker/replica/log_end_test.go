@@ -38,6 +38,9 @@ func TestLogEndOfOfflineDirectory(t *testing.T) {
 		if _, end, ok := m.set.LogEnd(topic, 0); end != -1 || ok != tc.wantReport {
 			t.Errorf("%+v: LogEnd returned %d, %t", tc, end, ok)
 		}
+		if blocks := m.set.BlocksElection(topic, 0); blocks == tc.wantReport {
+			t.Errorf("%+v: BlocksElection returned %t", tc, blocks)
+		}
 		m.set.Stop()
 		for _, d := range m.dirs {
 			_ = d.Close() // an offline directory can return its cause

@@ -86,7 +86,7 @@ func (b *Broker) report(sees TopicFilter) status.Report {
 					Place: admin.Place{Topic: t.Name, Partition: int32(i)},
 					Lost:  slices.Contains(p.Awaited, r.Node), Empty: slices.Contains(p.BeganEmpty, r.Node), Electing: electing(p, r.Node),
 				})
-				if r.Reason == "" && b.withholdsLogEnd(t, int32(i)) {
+				if r.Reason == "" && b.Set.BlocksElection(t, int32(i)) {
 					awaited = append(awaited, fmt.Sprintf("%s-%d", t.Name, i))
 				}
 			}
@@ -102,12 +102,6 @@ func (b *Broker) report(sees TopicFilter) status.Report {
 		check(&r.Verdict, sees)
 	}
 	return r
-}
-
-// withholdsLogEnd reports whether an election must wait until this broker can open its log.
-func (b *Broker) withholdsLogEnd(t *metadata.Topic, partition int32) bool {
-	_, end, ok := b.Set.LogEnd(t, partition)
-	return !ok && end < 0
 }
 
 // electing reports whether a replica is complete, or takes part in the choice of the longest log.
