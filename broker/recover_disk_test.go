@@ -192,3 +192,38 @@ func testRecoverWithANewDirectory(t *testing.T) {
 		t.Errorf("the rebuilt partition has the error codes %s, want %s", got, want)
 	}
 }
+
+// A log is being moved, and Recover cannot list the directory of the original. Each round fails one listing.
+func TestRecoverKeepsFutureOfUnlistedLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source, target := t.TempDir(), t.TempDir()
+		r := run(t, realFiles{}, config.Properties{"log.dirs": source + "," + target}, store.NewMem())
+		r.dial().createTopic("t", 1)
+		if err := r.end(); err != nil {
+			t.Fatal(err)
+		}
+		future := filepath.Join(target, "t-0.0123456789abcdef0123456789abcdef-future")
+		if err := os.CopyFS(future, os.DirFS(filepath.Join(source, "t-0"))); err != nil {
+			t.Fatal(err)
+		}
+
+		for nth, injected := int32(1), true; injected; nth++ {
+			var listings atomic.Int32
+			c := offlineConfig(t, target+","+source, store.NewMem())
+			c.FS = vfs.Inject(c.FS, func(op vfs.Op) error {
+				if op.Kind == vfs.OpReadDir && filepath.Clean(op.Path) == source && listings.Add(1) == nth {
+					return syscall.ENOMEM
+				}
+				return nil
+			})
+			err := Recover(t.Context(), c, io.Discard)
+			injected = listings.Load() >= nth
+			if err != nil && !injected {
+				t.Fatal(err)
+			}
+			if _, err := os.Stat(future); err != nil {
+				t.Fatalf("the incomplete copy was promoted after listing %d failed: %v", nth, err)
+			}
+		}
+	})
+}

@@ -46,13 +46,19 @@ func (d *Dirs) Claim(ctx context.Context, c *controller.Controller) error {
 	return nil
 }
 
-// Histories returns those of the logs that a mirror has begun, by partition.
+// Histories returns the generation of each mirrored log, by partition. Like [logstore.Dir.Logs], it takes a directory
+// offline after any read error, so the result is complete only if all directories are still online.
 func (d *Dirs) Histories() map[controller.TopicRef]map[int32]int64 {
 	all := make(map[controller.TopicRef]map[int32]int64)
 	for _, dir := range d.All {
 		for _, l := range dir.Logs() {
+			history, err := dir.History(l.Topic, l.Partition)
+			if err != nil {
+				dir.Fail(err)
+				break
+			}
 			ref := controller.TopicRef{Name: l.Topic, ID: l.TopicID}
-			if history, _ := dir.History(l.Topic, l.Partition); history > all[ref][l.Partition] { // an error takes the directory offline
+			if history > all[ref][l.Partition] {
 				if all[ref] == nil {
 					all[ref] = make(map[int32]int64)
 				}

@@ -104,6 +104,9 @@ func (n *stopped) readLogs(ctx context.Context, out io.Writer) (f *findings, oth
 		return nil, nil, err
 	}
 	f.histories = n.dirs.Histories()
+	if err := n.checkOnline(); err != nil {
+		return nil, nil, err
+	}
 	others = n.otherBrokers()
 	return f, others, f.chooseTopics(ctx, n.controller, out)
 }
@@ -180,11 +183,8 @@ func (f *findings) read(ctx context.Context, n *stopped, out io.Writer) error {
 				return fmt.Errorf("%s in %s: %w", found.Folder(), dir.Path(), err)
 			}
 		}
-		if err := dir.Offline(); err != nil { // not allowed, because dir.Logs leaves out some logs of an offline directory
-			return fmt.Errorf("log directory %s: %w", dir.Path(), err)
-		}
 	}
-	return nil
+	return n.checkOnline()
 }
 
 // readFutures handles copies of logs that were being moved to another directory (see logstore/future.go). If the
@@ -197,6 +197,9 @@ func (f *findings) readFutures(ctx context.Context, n *stopped, out io.Writer) e
 		for _, found := range dir.Logs() {
 			here[found.Folder()] = true
 		}
+	}
+	if err := n.checkOnline(); err != nil {
+		return err
 	}
 	for _, dir := range n.dirs.All {
 		for _, future := range dir.Futures() {
@@ -217,11 +220,8 @@ func (f *findings) readFutures(ctx context.Context, n *stopped, out io.Writer) e
 			fmt.Fprintf(out, "the log of %s is lost; using its incomplete copy in %s, which may be missing the newest records\n",
 				future.Folder(), dir.Path())
 		}
-		if err := dir.Offline(); err != nil {
-			return fmt.Errorf("log directory %s: %w", dir.Path(), err)
-		}
 	}
-	return nil
+	return n.checkOnline()
 }
 
 // hasOtherTopic reports whether the metadata or a log has a topic with the name of `ref` and another id.

@@ -70,6 +70,17 @@ func (n *stopped) close(err *error) {
 	}
 }
 
+// checkOnline must follow any listing of logs before a log is treated as missing. A listing that fails returns nothing
+// and takes its directory offline.
+func (n *stopped) checkOnline() error {
+	for _, dir := range n.dirs.All {
+		if err := dir.Offline(); err != nil {
+			return fmt.Errorf("log directory %s: %w", dir.Path(), err)
+		}
+	}
+	return nil
+}
+
 // openLog opens a log with the broker's default settings. The settings hardly matter, because the callers write no
 // records. All records of the log are committed, because the partition has no other replica.
 func (n *stopped) openLog(dir *logstore.Dir, found logstore.FoundLog) (*logstore.Log, error) {

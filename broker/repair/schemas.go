@@ -67,7 +67,7 @@ func (n *stopped) schemaLog() (*logstore.Log, error) {
 			}
 		}
 	}
-	return nil, nil
+	return nil, n.checkOnline()
 }
 
 // ownSchemas reads the log of a stopped broker to its end, because the stored high watermark can be old.

@@ -23,21 +23,10 @@ func (r *Restore) RestoreOffsets(ctx context.Context, waits bool, merged func(co
 	if !r.alone {
 		return nil
 	}
-	image, logs, ends := r.controller.Image(), make(logDirs), make(map[replica.Key]int64)
-	for _, dir := range r.Dirs {
-		for _, found := range dir.Logs() {
-			if _, ok := image.TopicByID(found.TopicID); ok {
-				if own, _ := dir.History(found.Topic, found.Partition); own < image.Edition(found.TopicID, found.Partition).History {
-					logs[found] = dir // the start sets it aside
-					continue
-				}
-				log, err := r.Node.OpenLog(dir, found)
-				if err != nil {
-					return err
-				}
-				logs[found], ends[replica.Key{Topic: found.TopicID, Partition: found.Partition}] = dir, log.Offsets().LogEnd
-			}
-		}
+	image := r.controller.Image()
+	logs, ends, err := r.localLogs(image)
+	if err != nil {
+		return err
 	}
 	l := lowering{image, ends, r.Now().UnixMilli()}
 	for _, s := range r.parts {
@@ -60,6 +49,37 @@ func (r *Restore) RestoreOffsets(ctx context.Context, waits bool, merged func(co
 		return r.createLogs(logs)
 	}
 	return nil
+}
+
+// localLogs returns the directories and end offsets of the logs of known topics. Any read error is fatal, because groups
+// are rewound if a log appears to be missing.
+func (r *Restore) localLogs(image *metadata.Image) (logDirs, map[replica.Key]int64, error) {
+	logs, ends := make(logDirs), make(map[replica.Key]int64)
+	for _, dir := range r.Dirs {
+		listed := dir.Logs()
+		if err := dir.Offline(); err != nil {
+			return nil, nil, fmt.Errorf("log directory %s: %w", dir.Path(), err)
+		}
+		for _, found := range listed {
+			if _, ok := image.TopicByID(found.TopicID); !ok {
+				continue
+			}
+			logs[found] = dir
+			generation, err := dir.History(found.Topic, found.Partition)
+			if err != nil {
+				return nil, nil, fmt.Errorf("%s in %s: %w", found.Folder(), dir.Path(), err)
+			}
+			if generation < image.Edition(found.TopicID, found.Partition).History {
+				continue // the log becomes a stray at startup
+			}
+			log, err := r.Node.OpenLog(dir, found)
+			if err != nil {
+				return nil, nil, err
+			}
+			ends[replica.Key{Topic: found.TopicID, Partition: found.Partition}] = log.Offsets().LogEnd
+		}
+	}
+	return logs, ends, nil
 }
 
 // lowering moves the progress of groups back to the records that are left. Otherwise they would skip new ones.
