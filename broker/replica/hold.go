@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"syscall"
 
 	"blumfeld/controller/metadata"
 	"blumfeld/internal/lineage"
@@ -117,7 +118,14 @@ func (s *Set) mayOpenLater(err error) bool {
 	if logstore.IsTransient(err) {
 		return true
 	}
-	return slices.ContainsFunc(s.opts.Dirs, func(d *logstore.Dir) bool { return logstore.IsTransient(d.Offline()) })
+	return slices.ContainsFunc(s.opts.Dirs, isOfflineForResources)
+}
+
+// isOfflineForResources includes an fsync that failed on a full disk. It cannot be retried, but a restart recovers the
+// logs.
+func isOfflineForResources(d *logstore.Dir) bool {
+	cause := d.Offline()
+	return logstore.IsTransient(cause) || errors.Is(cause, syscall.ENOSPC) || errors.Is(cause, syscall.EDQUOT)
 }
 
 // BlocksElection reports whether an election must wait for this replica, because its log may have committed records and

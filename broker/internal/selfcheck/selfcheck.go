@@ -86,7 +86,7 @@ func (b *Broker) report(sees TopicFilter) status.Report {
 					Place: admin.Place{Topic: t.Name, Partition: int32(i)},
 					Lost:  slices.Contains(p.Awaited, r.Node), Empty: slices.Contains(p.BeganEmpty, r.Node), Electing: electing(p, r.Node),
 				})
-				if r.Reason == "" && b.Set.BlocksElection(t, int32(i)) {
+				if r.Reason == "" && electing(p, r.Node) && b.Set.BlocksElection(t, int32(i)) {
 					awaited = append(awaited, fmt.Sprintf("%s-%d", t.Name, i))
 				}
 			}
