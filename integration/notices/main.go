@@ -79,6 +79,8 @@ func linked(system string) (packages []goPackage, err error) {
 	}
 }
 
+const standardLibrary = "Go's standard library"
+
 // notices has the texts of the licences by the name of the software.
 type notices map[string][]string
 
@@ -86,8 +88,14 @@ type notices map[string][]string
 func (n notices) add(p goPackage) error {
 	switch {
 	case p.Standard:
-		return n.addAbove("Go's standard library", p.Dir, p.Root)
+		return n.collect(standardLibrary, p.Dir, p.Root)
 	case !p.Module.Main:
+		// Some distributions remove LICENSE from GOROOT. The Go project's modules have the same text.
+		if p.Module.Path == "golang.org/x/sys" {
+			if err := n.addAbove(standardLibrary, p.Module.Dir, p.Module.Dir); err != nil {
+				return err
+			}
+		}
 		return n.addAbove(p.Module.Path+" "+p.Module.Version, p.Dir, p.Module.Dir)
 	}
 	// A foreign library in this repository has its own folder. The folder contains the licence, and the library is a minified file.
@@ -102,9 +110,20 @@ func (n notices) add(p goPackage) error {
 	return nil
 }
 
-// addAbove adds the texts in a folder and in the folders above it, up to `root`. A package can have another licence than its module: then
-// both texts are necessary.
+// addAbove is like collect, but fails if it finds no license.
 func (n notices) addAbove(name, folder, root string) error {
+	if err := n.collect(name, folder, root); err != nil {
+		return err
+	}
+	if len(n[name]) == 0 {
+		return fmt.Errorf("%s has no license in %s", name, root)
+	}
+	return nil
+}
+
+// collect adds the texts in a folder and in the folders above it, up to `root`. A package can have another licence than its module: then
+// both texts are necessary.
+func (n notices) collect(name, folder, root string) error {
 	for ; ; folder = filepath.Dir(folder) {
 		files, err := os.ReadDir(folder)
 		if err != nil {
@@ -123,13 +142,9 @@ func (n notices) addAbove(name, folder, root string) error {
 			}
 		}
 		if folder == root || folder == filepath.Dir(folder) {
-			break
+			return nil
 		}
 	}
-	if len(n[name]) == 0 {
-		return fmt.Errorf("%s has no licence in %s", name, root)
-	}
-	return nil
 }
 
 var notice = regexp.MustCompile(`(?i)^(licen[cs]e|copying|copyright|notice)([-.].*)?$`)
@@ -150,8 +165,8 @@ func (n notices) print(out io.Writer) error {
 		}
 	}
 	var all strings.Builder
-	all.WriteString("Blumfeld contains the following software. The licence of each software stands below its name.\n")
-	all.WriteString("The source code of a Go module is at the address that is its name.\n") // the Mozilla Public License asks for this line
+	all.WriteString("Blumfeld contains the following software. Each license follows the components that it covers.\n")
+	all.WriteString("The source code of each Go module is available at its module path.\n") // the Mozilla Public License asks for this line
 	for _, text := range texts {
 		fmt.Fprintf(&all, "\n%s\n%s\n\n%s\n", strings.Repeat("=", 80), strings.Join(names[text], "\n"), text)
 	}
