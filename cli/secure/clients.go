@@ -41,6 +41,9 @@ func (s *Site) loadPassword() error {
 		return fmt.Errorf("%s does not contain the admin password: delete the file to generate a new password", s.path(javaFile))
 	}
 	_, err = os.Stat(s.path(newAdminFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
 	s.newAdmin = err == nil
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"blumfeld/broker/config"
 	"blumfeld/security/sasl"
@@ -198,11 +199,20 @@ func lacksFlag(p config.Properties) bool {
 	return slices.Contains(names(p[config.ListenersKey.Name()]), protocol)
 }
 
-// hasAuthority tells our folder from another one with its name. In doubt the folder is ours.
+// hasAuthority reports whether dir has the subdirectory that --secure creates. One that cannot be read counts. If dir
+// itself is inaccessible, it does not, so that a broker can still start with a failed log directory.
 func hasAuthority(dir string) bool {
 	entries, err := os.ReadDir(filepath.Join(dir, ownFolder))
-	return errors.Is(err, fs.ErrPermission) && exists(filepath.Join(dir, ownFolder)) ||
-		slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), filepath.Base(authorityFile)) })
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return false
+	}
+	if err != nil {
+		siblings, _ := os.ReadDir(dir)
+		listed := slices.ContainsFunc(siblings, func(e fs.DirEntry) bool { return e.Name() == ownFolder })
+		return listed || exists(filepath.Join(dir, ownFolder))
+	}
+	isAuthority := func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), filepath.Base(authorityFile)) }
+	return slices.ContainsFunc(entries, isAuthority)
 }
 
 func exists(path string) bool {
