@@ -165,6 +165,20 @@ func TestFormerHistoryOfMovedReplicaIsKept(t *testing.T) {
 	m.wantStrays(1)
 }
 
+func TestReassignedLogOfUnknownGenerationIsKept(t *testing.T) {
+	var failNextRead atomic.Bool
+	m := withFirstHistory(t, vfs.Inject(vfs.NewMem(time.Now), func(op vfs.Op) error {
+		if op.Kind == vfs.OpOpen && op.Path == "/a/t-0/partition.metadata" && failNextRead.Swap(false) {
+			return syscall.ENOMEM
+		}
+		return nil
+	}))
+	defer m.close()
+	failNextRead.Store(true)
+	m.set.Apply(inHistory(t, 2, 2, true, 2))
+	m.wantStrays(1)
+}
+
 func TestTopicIDReturnsWithFewerPartitions(t *testing.T) {
 	m := withFirstHistory(t, vfs.NewMem(time.Now))
 	defer m.close()

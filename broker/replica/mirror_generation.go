@@ -172,14 +172,14 @@ func (p *Partition) openFuture(to *logstore.Dir, cfg logstore.Config) (*logstore
 	return future, nil
 }
 
-// setAsideOldGeneration turns the log of a reassigned replica into a stray if it is from an earlier mirror generation,
-// because the new replicas did not copy those records. If it returns true, the caller must not delete the log.
+// setAsideOldGeneration turns the log of a reassigned replica into a stray if it may be from an earlier mirror
+// generation, whose records the new replicas did not copy. If it returns true, the caller must not delete the log.
 func (s *Set) setAsideOldGeneration(image *metadata.Image, d *logstore.Dir, l logstore.FoundLog) bool {
 	current := image.Edition(l.TopicID, l.Partition).History
 	if current == 0 {
 		return false
 	}
-	if stored, err := d.History(l.Topic, l.Partition); err != nil || stored == current {
+	if stored, err := d.History(l.Topic, l.Partition); err == nil && stored == current {
 		return false
 	}
 	if err := d.SetAside(l.Topic, l.Partition); err != nil {

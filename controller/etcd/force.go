@@ -59,7 +59,7 @@ func Force(ctx context.Context, o ForceOptions) (archive string, err error) {
 	work := filepath.Join(o.Dir, "recover-quorum")
 	_, err = os.Stat(identityPath(work))
 	// An earlier run may have archived the old member and stopped before it moved the new member into place.
-	interrupted := err == nil && !HasMember(o.Dir)
+	interrupted := err == nil && !mayHaveMember(o.Dir)
 	if !HasMember(o.Dir) && !interrupted {
 		return "", fmt.Errorf("%s has no metadata: run the command on a controller whose disk is intact", o.Dir)
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 
@@ -17,6 +18,15 @@ import (
 
 // HasMember reports whether dir contains a raft log.
 func HasMember(dir string) bool { return wal.Exist(datadir.ToWALDir(dir)) }
+
+// mayHaveMember is like HasMember, but also returns true if the log cannot be listed. It guards deletions.
+func mayHaveMember(dir string) bool {
+	files, err := fileutil.ReadDir(datadir.ToWALDir(dir), fileutil.WithExt(".wal"))
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	return len(files) > 0
+}
 
 // Discard archives the member files of a node that is no longer a voter, leaving other files in dir untouched. It fails
 // for a single voter, because no other node has a copy of its metadata.
@@ -31,7 +41,7 @@ func Discard(dir string) error {
 		return err
 	}
 	defer lock.Close()
-	if _, err := os.Stat(identityPath(dir)); err != nil && HasMember(dir) {
+	if _, err := os.Stat(identityPath(dir)); err != nil && mayHaveMember(dir) {
 		return fmt.Errorf("metadata store: the directory %s holds the metadata of a single node", dir)
 	}
 	return retireMember(dir)
@@ -40,7 +50,7 @@ func Discard(dir string) error {
 // retireMember archives a stopped member's files instead of deleting them, because the member may still belong to its
 // original cluster. If Force was run by mistake, the files may be the only copy of the latest metadata.
 func retireMember(dir string) error {
-	if !HasMember(dir) {
+	if !mayHaveMember(dir) {
 		return deleteMember(dir)
 	}
 	if _, err := archiveMember(dir); err != nil {
