@@ -20,14 +20,6 @@ type seenCounter struct {
 func (v *Inventory) Mark() int64 {
 	v.seen.mu.Lock()
 	defer v.seen.mu.Unlock()
-	for _, d := range v.dirs {
-		if !d.offline() {
-			text, _ := vfs.ReadFile(d.fs, d.file(counterFile), 1024) // a file that cannot be read is no evidence
-			if number, err := strconv.ParseInt(string(text), 10, 62); err == nil {
-				v.seen.number = max(v.seen.number, number)
-			}
-		}
-	}
 	return v.seen.number
 }
 

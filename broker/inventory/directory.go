@@ -35,6 +35,7 @@ type directory struct {
 	unread bool // the directory was offline before the files were read
 
 	epoch     int64
+	seen      int64 // the number in counterFile at startup
 	count     int
 	id        [16]byte
 	stamp     int64
@@ -87,6 +88,10 @@ func readDirectory(fsys vfs.FS, dir *logstore.Dir) *directory {
 	}
 	text, _ := read(epochFile, 1024)
 	d.epoch = number(text)
+	text, _ = read(counterFile, 1024)
+	if seen, err := strconv.ParseInt(text, 10, 62); err == nil {
+		d.seen = seen
+	}
 	text, _ = read(countFile, 1024)
 	d.count = int(number(text))
 	text, _ = read(stampFile, 1024)

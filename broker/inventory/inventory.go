@@ -44,8 +44,10 @@ type Inventory struct {
 // Read reads the evidence. It writes nothing.
 func Read(o Options) *Inventory {
 	v := &Inventory{o: o}
-	for _, d := range o.Dirs {
-		v.dirs = append(v.dirs, readDirectory(o.FS, d))
+	for _, dir := range o.Dirs {
+		d := readDirectory(o.FS, dir)
+		v.dirs = append(v.dirs, d)
+		v.seen.number = max(v.seen.number, d.seen)
 	}
 	return v
 }

@@ -1,7 +1,9 @@
 package inventory
 
 import (
+	"errors"
 	"log/slog"
+	"syscall"
 	"testing"
 	"time"
 
@@ -49,6 +51,32 @@ func TestSnapshotBeforeFirstWriteIsNotACleanShutdown(t *testing.T) {
 	defer snapshot.Close()
 	if got, want := v.LastRun(), (controller.LastRun{Epoch: 2}); got != want {
 		t.Errorf("in the snapshot, the last run is %+v, want %+v", got, want)
+	}
+}
+
+// The counter can be the only evidence of a metadata rollback.
+func TestUnreadableCounterIsNotOverwritten(t *testing.T) {
+	disk := vfs.NewMem(nil)
+	v, dir := open(t, disk)
+	must(t, v.RaiseMark(7))
+	must(t, dir.Close())
+
+	v, dir = open(t, vfs.Inject(disk, func(op vfs.Op) error {
+		if op.Kind == vfs.OpOpen && op.Path == "/data/"+counterFile {
+			return syscall.EIO
+		}
+		return nil
+	}))
+	if cause := dir.Offline(); !errors.Is(cause, syscall.EIO) {
+		t.Errorf("the directory's offline cause is %v, want the read error", cause)
+	}
+	must(t, v.RaiseMark(v.Mark()+1))
+	_ = dir.Close() // an offline directory can return its cause
+
+	v, dir = open(t, disk)
+	defer dir.Close()
+	if got := v.Mark(); got != 7 {
+		t.Errorf("the counter is %d, want 7", got)
 	}
 }
 

@@ -73,17 +73,26 @@ func merge(list, more []milestone) []milestone {
 	return newest(list, maxMilestones)
 }
 
-// history begins a new history in place of a damaged one.
-func (f Folder) history() (h *history, exists bool) {
-	h = new(history)
+// history starts a new history if the file is corrupt. A file that cannot be read may be intact, so that is an error.
+func (f Folder) history() (h *history, exists bool, err error) {
 	data, err := f.read(historyFile)
-	if data != nil && err == nil {
-		err = json.Unmarshal(data, h)
-	}
 	if err != nil {
-		return &history{Salt: rand.Text()}, true
+		return nil, false, err
 	}
-	return h, data != nil
+	h = new(history)
+	if data != nil && json.Unmarshal(data, h) != nil {
+		h = &history{Salt: rand.Text()}
+	}
+	return h, data != nil, nil
+}
+
+// adoptMilestones replaces the milestones that the node has seen, and keeps the record of those that it has made.
+func (f Folder) adoptMilestones(milestones []milestone) error {
+	own, _, err := f.history()
+	if err != nil {
+		return err
+	}
+	return f.saveHistory(history{Made: own.Made, Salt: own.Salt, Kept: merge(nil, milestones)})
 }
 
 func (f Folder) saveHistory(h history) error {

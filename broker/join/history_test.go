@@ -3,6 +3,7 @@ package join
 import (
 	"errors"
 	"slices"
+	"syscall"
 	"testing"
 	"testing/synctest"
 
@@ -56,6 +57,24 @@ func TestWhichDiskIsAnOldCopy(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A new history would disable the detection of a stale disk, and then overwrite the intact file.
+func TestUnreadableHistoryIsNotReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFirst(t)
+		f.admit(t)
+		folder := f.Keyring.folder
+		folder.FS = vfs.Inject(folder.FS, func(op vfs.Op) error {
+			if op.Path == folder.path(historyFile) {
+				return syscall.EIO
+			}
+			return nil
+		})
+		if _, err := OpenKeyring(folder, nil); !errors.Is(err, syscall.EIO) {
+			t.Errorf("OpenKeyring returned %v, want the read error", err)
+		}
+	})
 }
 
 // After the cluster has grown and shrunk again, a copy from before knows the same members.

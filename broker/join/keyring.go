@@ -47,7 +47,10 @@ func OpenKeyring(f Folder, now func() time.Time) (*Keyring, error) {
 	if err != nil {
 		return nil, err
 	}
-	h, exists := f.history()
+	h, exists, err := f.history()
+	if err != nil {
+		return nil, err
+	}
 	if k.history.Store(h); s != nil {
 		if s.hasHistory && !exists {
 			h.Salt = rand.Text()

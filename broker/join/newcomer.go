@@ -240,8 +240,7 @@ func (n Newcomer) accept(out response, key *ecdsa.PrivateKey, h *hello) error {
 		err = n.Folder.remove(authorityFile) // of a cluster that this node was about to begin
 	}
 	if err == nil { // the user has chosen this cluster, so nothing that the node has seen before may stop it
-		own, _ := n.Folder.history()
-		err = n.Folder.saveHistory(history{Made: own.Made, Salt: own.Salt, Kept: merge(nil, out.Milestones)})
+		err = n.Folder.adoptMilestones(out.Milestones)
 	}
 	if err == nil {
 		err = n.Folder.save(s)

@@ -40,11 +40,11 @@ func (s *Start) unmarkDurable(dir string) {
 	}
 }
 
-// hadCorruptJournal reports whether the directory was started without its journal, so that even synced records may be
-// lost.
+// hadCorruptJournal reports whether the directory may have been started without its journal, which can lose even
+// synced records.
 func (s *Start) hadCorruptJournal(dir string) bool {
 	_, err := s.o.FS.Stat(filepath.Join(dir, logstore.CorruptJournalFile))
-	return err == nil
+	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // clearCorruptJournal needs no sync, because a leftover file only makes the next report too cautious.
