@@ -15,7 +15,7 @@ source_checks() {
 
 # cluster_clients prints the clients that also run against three brokers. The java suite includes Kafka's cluster
 # administration tools.
-cluster_clients() { echo kcat go java registry faults legacy; }
+cluster_clients() { echo kcat go java registry faults legacy security; }
 
 # The sizes of the torture suites. Seed 0 selects new seeds.
 : "${SEED:=0}" "${SEEDS:=5000}" "${ROUNDS:=10}" "${HISTORIES:=2m}" "${OPERATORS:=100}" "${TXNS:=5m}"

@@ -17,7 +17,6 @@ import (
 	"os/signal"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -108,7 +107,7 @@ func (s *suite) runCases(ctx context.Context, t target, cases []testCase, parall
 			defer s.mu.Unlock()
 			s.report.Case(c.String(), err)
 			for _, note := range notes {
-				fmt.Fprintln(s.report.W, "    "+strings.ReplaceAll(note, "\n", " "))
+				s.report.Note(report.Retried, c.String(), note)
 			}
 		})
 	}

@@ -34,7 +34,7 @@ type scenario struct {
 	current      *kgo.Client
 	admin        *kadm.Client
 	drivers      []*driver
-	notes        []string // printed below the verdict, even if the case passes
+	notes        []string // one per client restart, which is reported as a retry
 }
 
 func newScenario(ctx context.Context, t target, c testCase) (*scenario, error) {

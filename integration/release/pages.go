@@ -44,6 +44,10 @@ func progress(all results, product string) string {
 	if passed == len(all) {
 		return sprintf("All %d suites have passed on product code `%s` (retries: %d).", passed, product, retries)
 	}
+	if len(all.filter(result.succeeded)) == len(all) {
+		return sprintf("Of %d suites, %d passed on product code `%s`, and %d only on older code (retries: %d).",
+			len(all), passed, product, len(all)-passed, all.total().Retried)
+	}
 	return sprintf("The release check is incomplete.\n"+
 		"Of %d suites, %d passed, %d failed and %d did not run on product code `%s` (retries: %d).",
 		len(all), passed, failed, len(all)-len(ran), product, retries)
@@ -72,11 +76,16 @@ func headlines(all results) string {
 		scope = sprintf("%d of the %d areas of %s", len(covered), len(areas), scope)
 	}
 
+	subject := "Product code"
+	if latest.Product != all.latest().Product {
+		subject = "The older product code"
+	}
+
 	c := covered.total()
 	applicable := c.Passed + c.OtherLevel + c.ExpectedFailures + c.Failed
 	return overview(all) + "\n" +
-		sprintf("Product code `%s` passes %d of the %d applicable tests in %s (retries: %d).\n",
-			latest.Product, c.Passed, applicable, scope, c.Retried) +
+		sprintf("%s `%s` passes %d of the %d applicable tests in %s (retries: %d).\n",
+			subject, latest.Product, c.Passed, applicable, scope, c.Retried) +
 		sprintf("Of the rest, %d passed at a different feature level than requested, %d failed for documented reasons, "+
 			"and %d failed unexpectedly.\n", c.OtherLevel, c.ExpectedFailures, c.Failed)
 }

@@ -47,3 +47,18 @@ func TestPagesDoNotCombineBuilds(t *testing.T) {
 		}
 	}
 }
+
+func TestHeadlinesAfterLateFix(t *testing.T) {
+	text := headlines(results{
+		{Part: "apache-core", Product: "old", Finished: time.Unix(1, 0), counts: counts{Passed: 400, Retried: 2}},
+		{Part: "test", Product: "new", Finished: time.Unix(2, 0), counts: counts{Passed: 9}},
+	})
+	for _, want := range []string{
+		"Of 2 suites, 1 passed on product code `new`, and 1 only on older code (retries: 2)",
+		"The older product code `old` passes 400 of the 400",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%q is missing in\n%s", want, text)
+		}
+	}
+}

@@ -11,6 +11,9 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"blumfeld/internal/lib/atomicfile"
+	"blumfeld/logstore/vfs"
 )
 
 // resultsFile has one line per part. It is committed, so that any clone can resume the check.
@@ -28,9 +31,9 @@ type result struct {
 
 func (r result) hasRun() bool { return r.Product != "" }
 
-func (r result) passedOn(product string) bool {
-	return r.Product == product && r.Passed > 0 && r.Failed == 0
-}
+func (r result) succeeded() bool { return r.Passed > 0 && r.Failed == 0 }
+
+func (r result) passedOn(product string) bool { return r.Product == product && r.succeeded() }
 
 type results []result
 
@@ -67,11 +70,7 @@ func (all results) save(root string) error {
 			return err
 		}
 	}
-	file := filepath.Join(root, resultsFile)
-	if err := os.WriteFile(file+".tmp", data.Bytes(), 0o644); err != nil {
-		return err
-	}
-	return os.Rename(file+".tmp", file)
+	return atomicfile.Replace(vfs.OS{}, filepath.Join(root, resultsFile), data.Bytes())
 }
 
 func (all results) index(part string) int {

@@ -66,7 +66,7 @@
 //
 // # Target bugs
 //
-// The checks are designed to detect these bugs within the 150 seeds of `make test-long`:
+// The checks are designed to detect these bugs:
 //
 //   - The high watermark advances past an in-sync replica's log end offset, or while the ISR is smaller than
 //     min.insync.replicas. Its calculation includes a joining replica too late or excludes a leaving replica too early.
