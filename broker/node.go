@@ -305,11 +305,13 @@ func (n *node) openFiles(ctx context.Context) (err error) {
 		if err := n.dirs.Open(logstore.OpenDirOrOffline); err != nil {
 			return err
 		}
+	}
+	n.dirs.ReadInventory(n.cluster.Alone()) // can take directories offline
+	if n.Values.HasRole("broker") {
 		if err := n.dirs.Check(); err != nil {
 			return err
 		}
 	}
-	n.dirs.ReadInventory(n.cluster.Alone())
 
 	cancelLobby := n.startLobby()
 	defer cancelLobby()
