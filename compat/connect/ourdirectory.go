@@ -118,6 +118,10 @@ func (k intruder) runWithoutGuard(ctx context.Context) error {
 	if err := os.WriteFile(file, regexp.MustCompile(`.*owner=Blumfeld.*\n`).ReplaceAll(text, nil), 0o600); err != nil {
 		return err
 	}
+	// Versions without the guard had no audit log either, and Kafka exits if it finds an unknown directory.
+	if err := os.RemoveAll(filepath.Join(k.logDir(), "audit")); err != nil {
+		return err
+	}
 	if err := k.start(ctx); err != nil {
 		return err
 	}
