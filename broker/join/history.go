@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -139,6 +140,9 @@ func (k *Keyring) pass(change ...any) error {
 // endTenure notes that a stopped node gives up its metadata, if it is the only voter. It returns the node's milestones.
 func (f Folder) endTenure() ([]milestone, error) {
 	k, err := OpenKeyring(f, nil)
+	if err != nil && !errors.Is(err, ErrDamaged) {
+		return nil, err
+	}
 	if err != nil || !k.Joined() || !k.OnlyVoter() { // damaged keys can seal nothing
 		return nil, nil
 	}

@@ -65,6 +65,7 @@ func TestUnreadableHistoryIsNotReplaced(t *testing.T) {
 		f := newFirst(t)
 		f.admit(t)
 		folder := f.Keyring.folder
+		check(t, folder.save(f.Keyring.standing.Load()))
 		folder.FS = vfs.Inject(folder.FS, func(op vfs.Op) error {
 			if op.Path == folder.path(historyFile) {
 				return syscall.EIO
@@ -73,6 +74,9 @@ func TestUnreadableHistoryIsNotReplaced(t *testing.T) {
 		})
 		if _, err := OpenKeyring(folder, nil); !errors.Is(err, syscall.EIO) {
 			t.Errorf("OpenKeyring returned %v, want the read error", err)
+		}
+		if err := folder.MarkRecovered(); !errors.Is(err, syscall.EIO) {
+			t.Errorf("MarkRecovered returned %v, want the read error", err)
 		}
 	})
 }

@@ -209,7 +209,11 @@ func (f Folder) MarkRecovered() error {
 	if _, err := f.endTenure(); err != nil {
 		return err
 	}
-	if k, err := OpenKeyring(f, nil); err == nil && k.Joined() { // the next start reports damage
+	k, err := OpenKeyring(f, nil)
+	if err != nil && !errors.Is(err, ErrDamaged) {
+		return err
+	}
+	if err == nil && k.Joined() { // the next startup reports corrupt keys
 		k.change(func(next *standing) bool {
 			next.rival, next.later, next.tenure = "", Member{}, rand.Text()
 			return true

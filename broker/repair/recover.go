@@ -77,6 +77,9 @@ func (n *stopped) checkDirs(file *metadata.Image) error {
 		return err
 	}
 	n.dirs.ReadInventory(true)
+	if err := n.checkOnline(); err != nil {
+		return err
+	}
 	if err := n.dirs.Inventory.CheckRebuild(n.dirs.ClusterID()); err != nil {
 		return err
 	}

@@ -152,6 +152,7 @@ func (s *Set) hasAppliedEpoch(t *metadata.Topic, partition int32) bool {
 
 // LogEnd returns a replica's latest leader epoch and log end offset, each -1 if unavailable. ok is false if the result
 // must not be reported: the Set has not applied the partition's leader epoch yet, or [Set.BlocksElection] is true.
+// If end is -1, the log may open later without any metadata change, so the caller must retry.
 func (s *Set) LogEnd(t *metadata.Topic, partition int32) (epoch int32, end int64, ok bool) {
 	if !s.hasAppliedEpoch(t, partition) {
 		return 0, 0, false
