@@ -179,6 +179,22 @@ func TestReassignedLogOfUnknownGenerationIsKept(t *testing.T) {
 	m.wantStrays(1)
 }
 
+func TestReassignedLogInOfflineDirectoryIsKept(t *testing.T) {
+	disk := vfs.NewMem(time.Now)
+	m := withFirstHistory(t, disk)
+	m.dirs[0].Fail(syscall.EIO)
+	reassigned := inHistory(t, 2, 2, true, 2)
+	m.set.Apply(reassigned)
+	m.set.Stop()
+	for _, d := range m.dirs {
+		_ = d.Close() // an offline directory can return its cause
+	}
+
+	m = newMoveFixture(t, disk, reassigned, 1)
+	defer m.close()
+	m.wantStrays(1)
+}
+
 func TestTopicIDReturnsWithFewerPartitions(t *testing.T) {
 	m := withFirstHistory(t, vfs.NewMem(time.Now))
 	defer m.close()

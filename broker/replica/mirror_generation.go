@@ -176,8 +176,11 @@ func (p *Partition) openFuture(to *logstore.Dir, cfg logstore.Config) (*logstore
 // generation, whose records the new replicas did not copy. If it returns true, the caller must not delete the log.
 func (s *Set) setAsideOldGeneration(image *metadata.Image, d *logstore.Dir, l logstore.FoundLog) bool {
 	current := image.Edition(l.TopicID, l.Partition).History
-	if current == 0 || d.Offline() != nil { // an offline directory rejects the deletion
+	if current == 0 {
 		return false
+	}
+	if d.Offline() != nil {
+		return true // the generation is unknown, and the next startup turns the log into a stray
 	}
 	if stored, err := d.History(l.Topic, l.Partition); err == nil && stored == current {
 		return false
