@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -57,10 +58,18 @@ func (w *world) query(args ...string) (out string, err error) {
 	if !w.secure {
 		return w.run("", w.Binary, args, flags)
 	}
+	// A stale disk can have another CA. Its file then causes a failed login, or a timeout if its own node is not ready.
+	const unreachable, loginFailed = 3, 6
+	unreachableWith := make(map[string]bool)
 	for _, n := range nodes { // the load demands that the file of each node works
-		const loginFailed = 6
+		ca, _ := os.ReadFile(n.path("client/ca.pem")) // the command reports a missing file
+		if unreachableWith[string(ca)] {
+			continue
+		}
 		out, err = w.run("", w.Binary, args, append(flags, "--command-config", n.path(login)))
-		if exitCode(err) != loginFailed {
+		if exitCode(err) == unreachable {
+			unreachableWith[string(ca)] = true
+		} else if exitCode(err) != loginFailed {
 			break
 		}
 	}
