@@ -63,9 +63,9 @@ func errDuplicateTopicID(name, other string) error {
 	return reject(kerr.InconsistentTopicID, "Topic '%s' has the same ID as topic '%s'.", name, other)
 }
 
-// RaiseLeaderEpochs raises the leader epoch of each partition that this broker leads to at least minEpoch. It is needed
-// after a restore, when the logs may contain higher epochs than the restored metadata. The new epochs are visible at
-// revision rev.
+// RaiseLeaderEpochs raises the leader epoch of each partition that this broker leads, or is the only replica of, to at
+// least minEpoch. It is needed after a restore, when the logs may contain higher epochs than the restored metadata. The
+// new epochs are visible at revision rev.
 func (c *Controller) RaiseLeaderEpochs(
 	ctx context.Context, minEpoch func(topic *metadata.Topic, partition int32) int32,
 ) (rev int64, err error) {
@@ -79,7 +79,8 @@ func (c *Controller) RaiseLeaderEpochs(
 		p.PartitionEpoch++
 		return p, true
 	}
-	_, rev, err = c.updateLedPartitions(ctx, raise)
+	own := func(p metadata.PartitionState) bool { return c.isLeader(p) || c.isOnlyReplica(p) }
+	_, rev, err = c.updatePartitions(ctx, own, raise)
 	return rev, err
 }
 

@@ -21,6 +21,9 @@ func (n *node) joinAlone(ctx context.Context, joining member.Broker, dirs *logdi
 	if err := n.reelect(ctx, dirs.All); err != nil {
 		return err
 	}
+	if err := n.controller.ElectSelf(ctx); err != nil {
+		return fmt.Errorf("cannot elect leaders for offline partitions: %w", err)
+	}
 	return joining.OpenPartitions(ctx, before)
 }
 
