@@ -25,7 +25,8 @@ const (
 	standingFile  = "node.json"     // exists from the moment at which the node is a member
 	authorityFile = "authority.pem" // with its key; only on voters
 	recoveredFile = "recovered"     // see MarkRecovered
-	historyFile   = "history.json"  // outlasts the keys
+	awaitedFile   = "awaited.json"
+	historyFile   = "history.json" // outlasts the keys
 	maxFile       = 4 << 20
 )
 

@@ -67,6 +67,9 @@ func OpenKeyring(f Folder, now func() time.Time) (*Keyring, error) {
 	return k, err
 }
 
+// Folder returns the directory of the keyring.
+func (k *Keyring) Folder() Folder { return k.folder }
+
 // Joined reports whether this node has become a member of a joined cluster.
 func (k *Keyring) Joined() bool { return k.standing.Load() != nil }
 

@@ -14,7 +14,7 @@ import (
 // otherBrokers returns the other brokers of the cluster, as far as this node and its backup know them.
 func (n *stopped) otherBrokers() []int32 {
 	brokers := make(map[int32]bool)
-	for _, id := range n.Members {
+	for _, id := range slices.Concat(n.Members, n.controller.Image().AwaitedBrokers()) {
 		brokers[id] = true
 	}
 	for _, v := range n.Values.Voters() { // one that is only a controller says so at its start

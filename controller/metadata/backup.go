@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -11,6 +10,7 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
+	"strings"
 
 	"blumfeld/controller/store"
 )
@@ -65,6 +65,7 @@ func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) }
 // ReadBackup reads a backup and writes its keys into an empty store. With a nil store it only checks the backup. It
 // returns the number of keys in the backup. It skips the registrations and announcements of nodes, because a node writes them when it
 // starts. It also skips the voters and the members of a joined cluster, because the new store can have others.
+// It keeps the placeholders of awaited brokers, whose logs the backup does not list.
 //
 // Errors: ErrBackup, wrapped, if the backup is damaged or incomplete. Then the store may contain a part of the keys.
 func ReadBackup(ctx context.Context, r io.Reader, s store.Store) (keys int, err error) {
@@ -96,7 +97,7 @@ func ReadBackup(ctx context.Context, r io.Reader, s store.Store) (keys int, err 
 		}
 		value := in.entry()
 		keys++
-		if _, registration := parseBrokerKey(string(key)); !registration && string(key) != VotersKey && !admitsNodes(string(key)) && !bytes.HasPrefix(key, []byte(nodesPrefix)) {
+		if isRestored(string(key), value) {
 			op := store.Put(string(key), value)
 			ops, gathered = append(ops, op), gathered+store.TxnBytes(nil, []store.Op{op})
 		}
@@ -116,6 +117,14 @@ func ReadBackup(ctx context.Context, r io.Reader, s store.Store) (keys int, err 
 		return keys, fmt.Errorf("%w: checksum mismatch", ErrBackup)
 	}
 	return keys, flush()
+}
+
+func isRestored(key string, value []byte) bool {
+	if _, isRegistration := parseBrokerKey(key); isRegistration {
+		b, err := decodeBroker(value, 0)
+		return err == nil && b.Awaited()
+	}
+	return key != VotersKey && !admitsNodes(key) && !strings.HasPrefix(key, nodesPrefix)
 }
 
 // ErrInUse is returned by BeginRebuild for a store with complete metadata.

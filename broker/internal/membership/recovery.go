@@ -29,6 +29,10 @@ func (c Config) WithNewMetadata(
 		return fmt.Errorf("%w: start this node to fetch the metadata from the voters; "+
 			"if the voters are lost, stop all nodes first", err)
 	}
+	o.Members, err = c.keyDir().Awaited()
+	if err != nil {
+		return err
+	}
 	if keyring.Joined() {
 		for _, m := range keyring.Roster().Members {
 			o.Members = append(o.Members, m.NodeID)
@@ -42,6 +46,9 @@ func (c Config) WithNewMetadata(
 		return fillErr
 	}
 
+	if err := c.keyDir().SetAwaited(o.Members); err != nil {
+		return err
+	}
 	fmt.Fprintf(out, "this is a single node again: start it with --node-id %d and without --join\n",
 		settings.NodeID(o.Values))
 	if err := c.keyDir().Leave(); err != nil {

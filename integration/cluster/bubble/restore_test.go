@@ -23,6 +23,7 @@ import (
 	"blumfeld/controller/metadata"
 	"blumfeld/controller/store"
 	"blumfeld/integration/wait"
+	"blumfeld/internal/election"
 )
 
 const noBalance = "blumfeld.balance.enable=false"
@@ -205,6 +206,68 @@ func TestLogsOfAllBrokersDecide(t *testing.T) {
 		if c.askURL("GET", "http://"+c.Addrs()[0]+"/subjects/later-value/versions/1", nil, &found); found.ID != schema.ID {
 			c.T.Errorf("the schema is %+v, want the id %d", found, schema.ID)
 		}
+	})
+}
+
+// The shutdown can leave all partitions offline in the backup, and the restored node is a single node, which has no active
+// controller to elect their leaders.
+func TestRestoreOfLastMemberFromOfflineBackup(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newLedger(joinedNodes(t, 2, noBalance))
+		c.Stop(1)
+		c.giveUp(2)
+		c.CreateTopicOn(c.Client(), topic, []int32{1})
+		c.write("", topic, 0)
+		c.Stop(0)
+		c.takeOffline(topic)
+		file := c.backup()
+		for range 2 { // so that the log has later leader epochs than the backup
+			c.run(0)
+			c.write("", topic, 0)
+			c.Stop(0)
+		}
+
+		c.rebuild(file)
+		c.write("", topic, 0)
+		c.check()
+	})
+}
+
+// takeOffline completes the controlled shutdown of the only replica. The last broker does not wait for that.
+func (c *nodes) takeOffline(name string) {
+	t, _ := c.image().Topic(name)
+	offline, _ := election.Apply(t.Partitions[0], election.Change{
+		LeavesISR: func(int32) bool { return true },
+		Eligible:  func(int32) bool { return false },
+	})
+	_, _, err := c.quorum.data.Txn(c.T.Context(), nil, []store.Op{store.Put(metadata.PartitionKey(t.ID, 0), offline.Encode())})
+	c.Check(err)
+}
+
+// The first rebuild discards the roster, and assigns the partition only to node 1, whose log is outdated.
+func TestRebuildDuringUnfinishedRebuild(t *testing.T) {
+	withAndWithoutBackup(t, 3, func(c *ledger, backup func() string) {
+		c.CreateTopicOn(c.Admin, topic, []int32{1, 2, 3})
+		c.write("", topic, 0)
+		c.Stop(0)
+		c.write("", topic, 0)
+		c.Kill(1)
+		c.Kill(2)
+		c.rebuild("")
+		c.Stop(0)
+
+		file := backup()
+		if file != "" { // the backup alone must suffice
+			c.Check(c.node[0].disk.RemoveAll(dataDir + "/cluster"))
+		}
+		c.rebuild(file)
+		c.wantNoLeader()
+		c.run(1, 2)
+		c.check()
+		wait.Until(c.T, "the list of awaited brokers is removed", func() bool {
+			_, err := c.node[0].disk.Stat(dataDir + "/cluster/awaited.json")
+			return err != nil
+		})
 	})
 }
 

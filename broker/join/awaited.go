@@ -1,0 +1,34 @@
+package join
+
+import (
+	"encoding/json"
+	"fmt"
+)
+
+// A metadata rebuild discards the roster, and the new metadata waits for the former members' logs. awaitedFile lists
+// those members until the wait ends, so that a second rebuild in the meantime waits for them too.
+
+// Awaited returns the node IDs saved by SetAwaited.
+func (f Folder) Awaited() (ids []int32, err error) {
+	data, err := f.read(awaitedFile)
+	if data == nil || err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(data, &ids); err != nil {
+		return nil, fmt.Errorf("cannot parse %s: %w; delete it to continue without waiting for the brokers that it listed",
+			f.path(awaitedFile), err)
+	}
+	return ids, nil
+}
+
+// SetAwaited durably saves the node IDs of the former members. An empty list removes the file.
+func (f Folder) SetAwaited(ids []int32) error {
+	if len(ids) == 0 {
+		return f.remove(awaitedFile)
+	}
+	data, err := json.Marshal(ids)
+	if err != nil {
+		return err
+	}
+	return f.write(awaitedFile, data)
+}
