@@ -234,7 +234,7 @@ var allowed = map[string][]string{
 	"compat/report":         {},
 	"compat/streams":        {"compat/broker", "compat/kafka", "compat/report", "integration/process"}, // some cases kill a broker; a tool of Apache Kafka resets the offsets of Streams applications
 	"integration":           {},
-	"integration/release":   {"compat/report", "integration/internal/markdown", "logstore/vfs"},
+	"integration/release":   {"compat/report", "integration/internal/markdown", "internal/lib/atomicfile", "logstore/vfs"},
 	"integration/bench":     {"integration/internal/markdown", "integration/process", "security/certs"},
 	"integration/dist":      {"internal/version"}, // the packages have the version of the program
 	"integration/memnet":    {},                   // memnet owns the network of the tests in testing/synctest
