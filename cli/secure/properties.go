@@ -15,6 +15,7 @@ import (
 	"syscall"
 
 	"blumfeld/broker/config"
+	"blumfeld/internal/lib/oserr"
 	"blumfeld/security/sasl"
 )
 
@@ -203,7 +204,7 @@ func lacksFlag(p config.Properties) bool {
 // itself is inaccessible, it does not, so that a broker can still start with a failed log directory.
 func hasAuthority(dir string) bool {
 	entries, err := os.ReadDir(filepath.Join(dir, ownFolder))
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+	if errors.Is(err, fs.ErrNotExist) || oserr.Is(err, syscall.ENOTDIR) {
 		return false
 	}
 	if err != nil {
