@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -150,8 +151,12 @@ func runNode(ctx context.Context, in *call.Call, f *flags, cmd *command, args []
 // completeSecurity adds the properties of --secure. A subcommand opens no port, so it may lack the flag, as the health check of the image does.
 func (o *options) completeSecurity(serves bool) error {
 	if !o.secure {
-		if err := secure.CheckOpen(o.properties); err == nil || serves {
+		err := secure.CheckOpen(o.properties)
+		if err == nil || serves {
 			return err
+		}
+		if _, unreadable := errors.AsType[*os.PathError](err); unreadable {
+			return nil // a health check may run as another user
 		}
 	}
 	o.properties = secure.Complete(o.properties)

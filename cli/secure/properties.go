@@ -171,14 +171,19 @@ func Complete(given config.Properties) config.Properties {
 }
 
 // CheckOpen returns an error if these properties would let everybody at data that --secure has protected, or cannot
-// work without the flag. With an authorizer in them, the user has taken over.
+// work without the flag. With an authorizer in them, the user has taken over. If the metadata directory is inaccessible,
+// the error wraps an *fs.PathError.
 func CheckOpen(p config.Properties) error {
 	v, _, _ := config.Parse(p)
 	if v.Policy() != nil {
 		return nil
 	}
 	for _, dir := range append(v.LogDirs(), v.MetadataDir()) {
-		if hasAuthority(dir) {
+		secured, err := hasAuthority(dir)
+		if err != nil && dir == v.MetadataDir() { // a broker can start with any other directory offline
+			return fmt.Errorf("cannot read the metadata directory %s: %w", dir, err)
+		}
+		if secured {
 			return fmt.Errorf("the data in %s belongs to a broker started with --secure: add that flag, or to allow unauthenticated access, delete the directory %s",
 				dir, filepath.Join(dir, ownFolder))
 		}
@@ -201,19 +206,22 @@ func lacksFlag(p config.Properties) bool {
 }
 
 // hasAuthority reports whether dir has the subdirectory that --secure creates. One that cannot be read counts. If dir
-// itself is inaccessible, it does not, so that a broker can still start with a failed log directory.
-func hasAuthority(dir string) bool {
+// itself is inaccessible, it returns an error.
+func hasAuthority(dir string) (bool, error) {
 	entries, err := os.ReadDir(filepath.Join(dir, ownFolder))
 	if errors.Is(err, fs.ErrNotExist) || oserr.Is(err, syscall.ENOTDIR) {
-		return false
+		return false, nil
 	}
 	if err != nil {
 		siblings, _ := os.ReadDir(dir)
 		listed := slices.ContainsFunc(siblings, func(e fs.DirEntry) bool { return e.Name() == ownFolder })
-		return listed || exists(filepath.Join(dir, ownFolder))
+		if listed || exists(filepath.Join(dir, ownFolder)) {
+			return true, nil
+		}
+		return false, err
 	}
 	isAuthority := func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), filepath.Base(authorityFile)) }
-	return slices.ContainsFunc(entries, isAuthority)
+	return slices.ContainsFunc(entries, isAuthority), nil
 }
 
 func exists(path string) bool {

@@ -33,6 +33,15 @@ func TestUnreadableSecureDirectoryRequiresFlag(t *testing.T) {
 	}
 }
 
+// The error may clear before the broker opens the directory.
+func TestUnreadableMetadataDirectoryFailsCheck(t *testing.T) {
+	failed := filepath.Join(t.TempDir(), "failed")
+	makeUnreadable(t, failed)
+	if err := CheckOpen(config.Properties{"log.dirs": failed}); !errors.Is(err, syscall.ELOOP) {
+		t.Errorf("CheckOpen returned %v, want the read error", err)
+	}
+}
+
 func TestFailedLogDirectoryDoesNotRequireFlag(t *testing.T) {
 	failed := filepath.Join(t.TempDir(), "failed")
 	makeUnreadable(t, failed)
