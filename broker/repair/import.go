@@ -164,9 +164,9 @@ func newImporter(n *stopped, out io.Writer, nextProducerID int64) (*importer, er
 			im.logs[dir]++
 			im.oldCopies[l.Folder()] = append(im.oldCopies[l.Folder()], dir)
 		}
-		if err := dir.Offline(); err != nil { // not allowed, because dir.Logs leaves out some logs of an offline directory
-			return nil, fmt.Errorf("log directory %s: %w", dir.Path(), err)
-		}
+	}
+	if err := n.checkOnline(); err != nil {
+		return nil, err
 	}
 	return im, nil
 }
