@@ -192,7 +192,11 @@ func (j *Joinable) reachable(endpoints []metadata.Endpoint) []metadata.Endpoint 
 // Admit implements Node.
 func (j *Joinable) Admit(ctx context.Context) error {
 	j.entrance.brokers.Store(j.broker.Server)
-	j.working.Go(j.forgetAwaited)
+	j.working.Go(func() {
+		if err := j.keyring.ClearAwaited(j.ctx, j.controller); err != nil {
+			j.opts.Logger.Warn("failed to remove the list of awaited brokers", "err", err)
+		}
+	})
 	if !j.Alone() {
 		return j.Member.Admit(ctx)
 	}
@@ -202,29 +206,6 @@ func (j *Joinable) Admit(ctx context.Context) error {
 		}
 	})
 	return nil
-}
-
-// forgetAwaited removes the list of former members once rebuilt metadata no longer waits for any broker. If that fails,
-// the next rebuild only waits for more brokers than necessary.
-func (j *Joinable) forgetAwaited() {
-	dir := j.keyring.Folder()
-	if ids, err := dir.Awaited(); err == nil && len(ids) == 0 {
-		return
-	}
-	for {
-		changed := j.controller.Changed()
-		if len(j.controller.Image().AwaitedBrokers()) == 0 {
-			break
-		}
-		select {
-		case <-changed:
-		case <-j.ctx.Done():
-			return
-		}
-	}
-	if err := dir.SetAwaited(nil); err != nil {
-		j.opts.Logger.Warn("failed to remove the list of awaited brokers", "err", err)
-	}
 }
 
 // switchTime is how long the running calls of the metadata store may delay a switch.

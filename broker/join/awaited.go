@@ -1,8 +1,11 @@
 package join
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+
+	"blumfeld/controller"
 )
 
 // A metadata rebuild discards the roster, and the new metadata waits for the former members' logs. awaitedFile lists
@@ -31,4 +34,23 @@ func (f Folder) SetAwaited(ids []int32) error {
 		return err
 	}
 	return f.write(awaitedFile, data)
+}
+
+// ClearAwaited removes the saved list once the metadata no longer waits for any broker. It returns nil if ctx ends
+// first. If it fails, the next rebuild only waits for more brokers than necessary.
+func (k *Keyring) ClearAwaited(ctx context.Context, c *controller.Controller) error {
+	if ids, err := k.folder.Awaited(); err == nil && len(ids) == 0 {
+		return nil
+	}
+	for {
+		changed := c.Changed()
+		if len(c.Image().AwaitedBrokers()) == 0 {
+			return k.folder.SetAwaited(nil)
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return nil
+		}
+	}
 }

@@ -36,8 +36,8 @@ type Keyring struct {
 func OpenKeyring(f Folder, now func() time.Time) (*Keyring, error) {
 	k := &Keyring{folder: f, now: now, run: rand.Text(), saving: make(chan struct{}, 1), changed: make(chan struct{})}
 	k.history.Store(new(history))
-	if _, err := f.FS.Stat(f.Path()); err != nil && !errors.Is(err, fs.ErrPermission) {
-		return k, nil // what is wrong with the directory itself is reported when the logs open
+	if _, err := f.FS.Stat(f.Path()); errors.Is(err, fs.ErrNotExist) {
+		return k, nil
 	}
 	key, err := f.key(false)
 	if err != nil {
@@ -66,9 +66,6 @@ func OpenKeyring(f Folder, now func() time.Time) (*Keyring, error) {
 	k.signer.Store(signer)
 	return k, err
 }
-
-// Folder returns the directory of the keyring.
-func (k *Keyring) Folder() Folder { return k.folder }
 
 // Joined reports whether this node has become a member of a joined cluster.
 func (k *Keyring) Joined() bool { return k.standing.Load() != nil }

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/tls"
+	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -76,22 +78,31 @@ func (c Config) logOwner() (clusterID string, nodeID int32) {
 	return "", -1
 }
 
-// WasInCluster reports whether the log directories record a registration in a multi-node cluster. A matching cluster ID
-// is not sufficient, because a single node can obtain the same ID from CLUSTER_ID or from a backup.
-func (c Config) WasInCluster() bool { return c.anyLogDirHas("broker.epoch") }
+// epochFile records a registration in a multi-node cluster. A matching cluster ID is not sufficient evidence of one,
+// because a single node can obtain the same ID from CLUSTER_ID or from a backup.
+const epochFile = "broker.epoch"
 
-// HasServed reports whether a broker has run on these log directories.
+// WasInCluster reports whether the log directories have served in a multi-node cluster, or cannot be read.
+func (c Config) WasInCluster() bool { return c.inAnyLogDir(epochFile, c.mayExist) }
+
+// HasServed reports whether a broker has run on these log directories, or they cannot be read.
 func (c Config) HasServed() bool {
-	return c.anyLogDirHas("broker.dirs") || c.anyLogDirHas("broker.stamp")
+	return c.inAnyLogDir("broker.dirs", c.mayExist) || c.inAnyLogDir("broker.stamp", c.mayExist)
 }
 
-func (c Config) anyLogDirHas(file string) bool {
-	return slices.ContainsFunc(c.Values.LogDirs(), func(dir string) bool { return c.exists(filepath.Join(dir, file)) })
+func (c Config) inAnyLogDir(file string, test func(path string) bool) bool {
+	return slices.ContainsFunc(c.Values.LogDirs(), func(dir string) bool { return test(filepath.Join(dir, file)) })
 }
 
 func (c Config) exists(path string) bool {
 	_, err := c.FS.Stat(path)
 	return err == nil
+}
+
+// mayExist is false only if path is known not to exist.
+func (c Config) mayExist(path string) bool {
+	_, err := c.FS.Stat(path)
+	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // describeSelf returns the description that this node sends to the cluster.

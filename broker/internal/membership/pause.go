@@ -78,14 +78,17 @@ func (c Config) StorePause(p *Pause) {
 // LoadPause returns the stored pause, or nil. If config.NewCluster is set, it clears the pause permanently.
 func (c Config) LoadPause() (*Pause, error) {
 	path := filepath.Join(c.Values.MetadataDir(), pauseFile)
-	if !c.exists(path) {
-		return nil, nil // an inaccessible directory is reported later during startup
+	if !c.mayExist(path) {
+		return nil, nil
 	}
 	if config.NewCluster.Of(c.Values) {
 		return nil, c.clearPause()
 	}
 
 	text, err := vfs.ReadFile(c.FS, path, 1<<20)
+	if errors.Is(err, fs.ErrNotExist) { // Stat had failed
+		return nil, nil
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %s: %w", path, err)
 	}
