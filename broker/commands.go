@@ -28,19 +28,27 @@ func Restore(ctx context.Context, c Config, file string, out io.Writer) error {
 		return err
 	}
 
+	o, err := c.rebuildOptions(out)
+	if err != nil {
+		return err
+	}
 	fill := func(o repair.Options) error { return repair.Restore(ctx, o, file, out) }
-	return m.WithNewMetadata(ctx, c.rebuildOptions(out), out, fill)
+	return m.WithNewMetadata(ctx, o, out, fill)
 }
 
 // Recover rebuilds lost metadata from the logs and the object store; see [repair.Recover] and [repair.TakeOver].
 func Recover(ctx context.Context, c Config, out io.Writer) error {
-	done, err := repair.TakeOver(ctx, c.rebuildOptions(out), out)
+	o, err := c.rebuildOptions(out)
+	if err != nil {
+		return err
+	}
+	done, err := repair.TakeOver(ctx, o, out)
 	if done || err != nil {
 		return err
 	}
 
 	fill := func(o repair.Options) error { return repair.Recover(ctx, o, out) }
-	return c.withDefaults().membership().WithNewMetadata(ctx, c.rebuildOptions(out), out, fill)
+	return c.withDefaults().membership().WithNewMetadata(ctx, o, out, fill)
 }
 
 // MetadataFiles is the type of Config.MetadataFiles.
@@ -86,13 +94,20 @@ func (c Config) repairOptions() repair.Options {
 }
 
 // rebuildOptions extends repairOptions with the object store, for the commands that rebuild the metadata.
-func (c Config) rebuildOptions(out io.Writer) repair.Options {
+func (c Config) rebuildOptions(out io.Writer) (repair.Options, error) {
 	o := c.repairOptions()
 	c = c.withDefaults()
-	if c.hasBucket() {
-		o.Bucket = c.openCommandBucket(out)
-		o.HasServed = c.membership().HasServed()
-		o.WasInCluster = c.membership().WasInCluster()
+	if !c.hasBucket() {
+		return o, nil
 	}
-	return o
+
+	var err error
+	if o.HasServed, err = c.membership().HasServed(); err != nil {
+		return o, err
+	}
+	if o.WasInCluster, err = c.membership().WasInCluster(); err != nil {
+		return o, err
+	}
+	o.Bucket = c.openCommandBucket(out)
+	return o, nil
 }

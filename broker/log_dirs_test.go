@@ -198,8 +198,13 @@ func testFailedLogDir(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "; /two: ") {
 		t.Errorf("after all disks have failed, Run returns the error %v, want the reason for each directory", err)
 	}
-	if _, err := tryRun(t, disk, config.Properties{"log.dirs": "/one,/two"}, store); err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("a start without any directory returns the error %v, want the reason for each directory", err)
+	_, err = tryRun(t, disk, config.Properties{"log.dirs": "/one,/two"}, store)
+	if err == nil || !strings.Contains(err.Error(), "cannot read the metadata directory /one: ") {
+		t.Errorf("a start without the metadata directory returned %v, want the read error", err)
+	}
+	_, err = tryRun(t, disk, config.Properties{"log.dirs": "/one,/two", "metadata.log.dir": "healthy"}, store)
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("a start without any log directory returned %v, want the reason for each directory", err)
 	}
 }
 

@@ -171,17 +171,18 @@ func Complete(given config.Properties) config.Properties {
 }
 
 // CheckOpen returns an error if these properties would let everybody at data that --secure has protected, or cannot
-// work without the flag. With an authorizer in them, the user has taken over. If the metadata directory is inaccessible,
-// the error wraps an *fs.PathError.
+// work without the flag. With an authorizer in them, the user has taken over. The error wraps an *fs.PathError if the
+// answer is unknown because the metadata directory is inaccessible.
 func CheckOpen(p config.Properties) error {
 	v, _, _ := config.Parse(p)
 	if v.Policy() != nil {
 		return nil
 	}
+	var readErr error
 	for _, dir := range append(v.LogDirs(), v.MetadataDir()) {
 		secured, err := hasAuthority(dir)
 		if err != nil && dir == v.MetadataDir() { // a broker can start with any other directory offline
-			return fmt.Errorf("cannot read the metadata directory %s: %w", dir, err)
+			readErr = fmt.Errorf("cannot read the metadata directory %s: %w", dir, err)
 		}
 		if secured {
 			return fmt.Errorf("the data in %s belongs to a broker started with --secure: add that flag, or to allow unauthenticated access, delete the directory %s",
@@ -192,7 +193,7 @@ func CheckOpen(p config.Properties) error {
 		return errors.New("listener " + protocol + " requires a certificate and users: add --secure (required on every node of a secure cluster), " +
 			"or set ssl.keystore.location and the other properties described in docs/operations/security.md")
 	}
-	return nil
+	return readErr
 }
 
 // lacksFlag reports whether the properties have the listener of --secure, and no sign that the user sets it up.

@@ -78,31 +78,34 @@ func (c Config) logOwner() (clusterID string, nodeID int32) {
 	return "", -1
 }
 
-// epochFile records a registration in a multi-node cluster. A matching cluster ID is not sufficient evidence of one,
-// because a single node can obtain the same ID from CLUSTER_ID or from a backup.
-const epochFile = "broker.epoch"
+// WasInCluster reports whether the log directories record a registration in a multi-node cluster. A matching cluster ID
+// is not sufficient, because a single node can obtain the same ID from CLUSTER_ID or from a backup.
+func (c Config) WasInCluster() (bool, error) { return c.anyLogDirHas("broker.epoch") }
 
-// WasInCluster reports whether the log directories have served in a multi-node cluster, or cannot be read.
-func (c Config) WasInCluster() bool { return c.inAnyLogDir(epochFile, c.mayExist) }
+// HasServed reports whether a broker has run on these log directories.
+func (c Config) HasServed() (bool, error) { return c.anyLogDirHas("broker.dirs", "broker.stamp") }
 
-// HasServed reports whether a broker has run on these log directories, or they cannot be read.
-func (c Config) HasServed() bool {
-	return c.inAnyLogDir("broker.dirs", c.mayExist) || c.inAnyLogDir("broker.stamp", c.mayExist)
+// anyLogDirHas returns an error only if it finds none of the files and cannot rule them all out.
+func (c Config) anyLogDirHas(files ...string) (bool, error) {
+	var firstErr error
+	for _, dir := range c.Values.LogDirs() {
+		for _, file := range files {
+			found, err := c.exists(filepath.Join(dir, file))
+			if found {
+				return true, nil
+			}
+			firstErr = cmp.Or(firstErr, err)
+		}
+	}
+	return false, firstErr
 }
 
-func (c Config) inAnyLogDir(file string, test func(path string) bool) bool {
-	return slices.ContainsFunc(c.Values.LogDirs(), func(dir string) bool { return test(filepath.Join(dir, file)) })
-}
-
-func (c Config) exists(path string) bool {
+func (c Config) exists(path string) (bool, error) {
 	_, err := c.FS.Stat(path)
-	return err == nil
-}
-
-// mayExist is false only if path is known not to exist.
-func (c Config) mayExist(path string) bool {
-	_, err := c.FS.Stat(path)
-	return !errors.Is(err, fs.ErrNotExist)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // describeSelf returns the description that this node sends to the cluster.

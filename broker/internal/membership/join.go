@@ -179,7 +179,8 @@ func (c Config) joinOrBootstrap(ctx context.Context, n join.Newcomer, disk diskS
 		return nil
 	}
 
-	ranStandalone := disk.hasMetadata && !disk.member && (disk.clusterID == "" || !c.inAnyLogDir(epochFile, c.exists))
+	wasInCluster, _ := c.WasInCluster() // without evidence, a node with metadata is rejected
+	ranStandalone := disk.hasMetadata && !disk.member && (disk.clusterID == "" || !wasInCluster)
 	if ranStandalone {
 		return fmt.Errorf("--join: %s contains the data of a standalone broker, "+
 			"which cannot be merged into a cluster: choose another directory with --log-dirs; "+

@@ -78,7 +78,11 @@ func (c Config) StorePause(p *Pause) {
 // LoadPause returns the stored pause, or nil. If config.NewCluster is set, it clears the pause permanently.
 func (c Config) LoadPause() (*Pause, error) {
 	path := filepath.Join(c.Values.MetadataDir(), pauseFile)
-	if !c.mayExist(path) {
+	paused, err := c.exists(path)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the metadata directory %s: %w", c.Values.MetadataDir(), err)
+	}
+	if !paused {
 		return nil, nil
 	}
 	if config.NewCluster.Of(c.Values) {
@@ -86,9 +90,6 @@ func (c Config) LoadPause() (*Pause, error) {
 	}
 
 	text, err := vfs.ReadFile(c.FS, path, 1<<20)
-	if errors.Is(err, fs.ErrNotExist) { // Stat had failed
-		return nil, nil
-	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %s: %w", path, err)
 	}
@@ -110,14 +111,18 @@ func (c Config) ArchivePausedData(operation string) error {
 	suffix := ".before-" + operation + "-" + c.Now().UTC().Format("20060102T150405Z")
 	for _, path := range c.dataDirEntries() {
 		marker := filepath.Join(filepath.Dir(path), pauseFile)
-		if !c.exists(marker) {
+		marked, err := c.exists(marker)
+		if err != nil {
+			return err
+		}
+		if !marked {
 			continue // the disk was mounted after the pause, and holds the real logs
 		}
 		if path == marker || slices.Contains(p.Foreign, path) {
 			continue
 		}
 
-		err := c.renameAndSync(path, path+suffix)
+		err = c.renameAndSync(path, path+suffix)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a path can be listed twice
 			return err
 		}

@@ -23,7 +23,10 @@ func TestUnreadableDirectoryIsNotEmpty(t *testing.T) {
 	if _, err := c.LoadPause(); !errors.Is(err, syscall.EIO) {
 		t.Errorf("LoadPause returned %v, want the read error", err)
 	}
-	if !c.WasInCluster() || !c.HasServed() {
-		t.Errorf("WasInCluster = %t, HasServed = %t, want both true", c.WasInCluster(), c.HasServed())
+	if _, err := c.WasInCluster(); !errors.Is(err, syscall.EIO) {
+		t.Errorf("WasInCluster returned %v, want the read error", err)
+	}
+	if _, err := c.HasServed(); !errors.Is(err, syscall.EIO) {
+		t.Errorf("HasServed returned %v, want the read error", err)
 	}
 }
