@@ -88,13 +88,13 @@ func actions() []action {
 		// A needless recover-quorum: the node is cut off, both halves take writes, and then it returns.
 		{usage: "secede NODE", do: each((*world).secede)},
 
-		{usage: "empty NODE", weight: 2, do: each((*world).empty),
+		{usage: "empty NODE", weight: 2, do: each(ifJoined((*world).empty)),
 			pick: func(p *plan) bool { return len(p.members) > 1 && p.harm(p.members) && p.into(&p.down) }},
 		// The node loses its disk, and starts without --join.
-		{usage: "reinstall NODE", weight: 1, lasts: 3 * time.Second, do: each((*world).reinstall),
+		{usage: "reinstall NODE", weight: 1, lasts: 3 * time.Second, do: each(ifJoined((*world).reinstall)),
 			pick: func(p *plan) bool { return !p.Static && len(p.up()) > 2 && p.harm(p.members[:1]) && set(&p.due, true) }},
 		// The machine never returns.
-		{usage: "lose NODE", weight: 1, do: each((*world).lose),
+		{usage: "lose NODE", weight: 1, do: each(ifJoined((*world).lose)),
 			pick: func(p *plan) bool { return len(p.controllers()) > 2 && p.harm(p.members) && p.leaves() }},
 		{usage: "copy NODE", weight: 4, lasts: 3 * time.Second, released: true, do: each((*world).copyDisk),
 			pick: func(p *plan) bool { return p.one(except(p.members, p.copied...)) && p.into(&p.copied) }},

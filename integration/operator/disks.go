@@ -61,6 +61,19 @@ func (w *world) replaceDisk(n *node, with string) error {
 	return err
 }
 
+// ifJoined guards an action that destroys a disk. The generator assumes that every join succeeds. If none has, the
+// action would destroy the whole cluster, and leave no node to issue a token.
+func ifJoined(destroy func(*world, *node) error) func(*world, *node) error {
+	return func(w *world, n *node) error {
+		others := except(w.members(), n)
+		hasJoined := func(m *node) bool { return !m.blank() || m.replaced }
+		if len(others) > 0 && !slices.ContainsFunc(others, hasJoined) {
+			return errors.New("no other node has joined")
+		}
+		return destroy(w, n)
+	}
+}
+
 func (w *world) empty(n *node) error { return w.replaceDisk(n, "") }
 
 func (w *world) lose(n *node) error {
