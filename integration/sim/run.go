@@ -206,6 +206,11 @@ func (c *cluster) heal() {
 			n.process.hung = 0
 			n.process.quota.SetRate(throttle.Unlimited)
 		}
+		// Delayed flushes are a fault too. A new replica flushes its log start offset before it fetches, so it
+		// cannot catch up while DeleteRecords advances that offset more often.
+		if p := n.process; p != nil && p.dir != nil {
+			p.every(100*ms, p.dir.RunJobs)
+		}
 	}
 	acked := make([]int, len(c.streams))
 	for i, s := range c.streams {
