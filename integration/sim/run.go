@@ -196,6 +196,9 @@ func (c *cluster) begin(seed uint64) {
 func (c *cluster) heal() {
 	c.note("the faults end")
 	c.loss = 0
+	// Delayed flushes are a fault too. A new replica flushes its log start offset before it fetches, so it cannot
+	// catch up while DeleteRecords advances that offset more often.
+	c.jobs = 100 * ms
 	c.reconnect()
 	c.killAll()
 	for _, n := range c.nodes {
@@ -205,11 +208,7 @@ func (c *cluster) heal() {
 		} else {
 			n.process.hung = 0
 			n.process.quota.SetRate(throttle.Unlimited)
-		}
-		// Delayed flushes are a fault too. A new replica flushes its log start offset before it fetches, so it
-		// cannot catch up while DeleteRecords advances that offset more often.
-		if p := n.process; p != nil && p.dir != nil {
-			p.every(100*ms, p.dir.RunJobs)
+			n.process.every(c.jobs, n.process.dir.RunJobs)
 		}
 	}
 	acked := make([]int, len(c.streams))
