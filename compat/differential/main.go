@@ -56,7 +56,7 @@ func main() {
 	defer stop()
 	var err error
 	if o.run, err = regexp.Compile(*pattern); err == nil {
-		r, compare := report{verbose: o.verbose}, differential
+		r, compare := report{out: os.Stdout, verbose: o.verbose}, differential
 		if o.access {
 			compare = access
 		} else if o.whole() {

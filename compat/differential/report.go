@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"regexp"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 // report prints a line for each row and counts the results.
 type report struct {
+	out                 io.Writer
 	verbose             bool
 	passed, failed      int // number of PASS lines; number of FAIL lines
 	rows, runs          int // number of rows; number of runs, one for each version of a row
@@ -23,17 +25,17 @@ type report struct {
 func (r *report) line(name string, problems []string) {
 	if len(problems) == 0 {
 		r.passed++
-		fmt.Println("PASS", name)
+		fmt.Fprintln(r.out, "PASS", name)
 		return
 	}
 	r.failed++
-	fmt.Println("FAIL", name)
+	fmt.Fprintln(r.out, "FAIL", name)
 	for _, p := range problems {
-		fmt.Println("    " + p)
+		fmt.Fprintln(r.out, "    "+p)
 	}
 }
 
-func (r *report) sum() { fmt.Printf("%d passed, %d failed\n", r.passed, r.failed) }
+func (r *report) sum() { fmt.Fprintf(r.out, "%d passed, %d failed\n", r.passed, r.failed) }
 
 // secondRun returns the pattern of the rows that run again, or nil. In that run each failure counts.
 func (r *report) secondRun() *regexp.Regexp {
@@ -64,7 +66,7 @@ func (r *report) results(runs []*run, kafka, ours map[*run]result, allowed []*di
 		if len(problems) > 0 && r.chances > 0 {
 			r.chances--
 			r.again = append(r.again, name)
-			fmt.Printf("retried: %s: %s\n", of, strings.Join(merged(problems), "; "))
+			fmt.Fprintf(r.out, "retried: %s: %s\n", of, strings.Join(merged(problems), "; "))
 		} else {
 			r.line(of, merged(problems))
 		}
@@ -96,11 +98,11 @@ func (r *report) results(runs []*run, kafka, ours map[*run]result, allowed []*di
 		r.compared += len(k.responses)
 		r.explained += c.explained
 		if slow := max(k.took, o.took); slow > 2*time.Second {
-			fmt.Printf("slow: %s %s, Kafka %.1f s, ours %.1f s\n", run.row.name, prefix, k.took.Seconds(), o.took.Seconds())
+			fmt.Fprintf(r.out, "slow: %s %s, Kafka %.1f s, ours %.1f s\n", run.row.name, prefix, k.took.Seconds(), o.took.Seconds())
 		}
 		if r.verbose {
 			for _, s := range k.responses {
-				fmt.Printf("  %s %s: %s\n", run.row.name, prefix, s.fields)
+				fmt.Fprintf(r.out, "  %s %s: %s\n", run.row.name, prefix, s.fields)
 			}
 		}
 	}
