@@ -78,7 +78,7 @@ func compareAccess(ctx context.Context, o options, r *report, open bool, allowed
 		}
 		r.line("coverage", missing)
 	}
-	fmt.Printf("%d users, %d responses compared, %d differences explained, in %.0f s\n",
+	fmt.Fprintf(r.out, "%d users, %d responses compared, %d differences explained, in %.0f s\n",
 		len(users), r.compared-before.compared, r.explained-before.explained, time.Since(began).Seconds())
 	return nil
 }

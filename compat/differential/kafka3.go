@@ -137,7 +137,7 @@ func (k kafka3) compareOnce(ctx context.Context, o options, r *report, phase kaf
 		return err
 	}
 	old := restoredVersions(theirs, k.kafka4)
-	fmt.Println("restored versions:", old)
+	fmt.Fprintln(r.out, "restored versions:", old)
 
 	began, before := time.Now(), *r
 	runs := plan(old.adapt(phase.table, versions), o.run, old.versions)
@@ -154,7 +154,7 @@ func (k kafka3) compareOnce(ctx context.Context, o options, r *report, phase kaf
 	if o.whole() {
 		r.line("coverage of "+phase.name, append(uncovered(runs, old), old.unadvertised(advertised)...))
 	}
-	fmt.Printf("%s: %d rows, %d responses compared, %d differences explained, in %.0f s\n",
+	fmt.Fprintf(r.out, "%s: %d rows, %d responses compared, %d differences explained, in %.0f s\n",
 		phase.name, r.rows-before.rows, r.compared-before.compared, r.explained-before.explained, time.Since(began).Seconds())
 	return nil
 }

@@ -108,7 +108,7 @@ func differential(ctx context.Context, o options, r *report) (err error) {
 		r.coverage(runs, served)
 		r.differences(allowed)
 	}
-	fmt.Printf("%d rows, %d runs in all versions, %d responses compared, %d differences explained, in %.0f s\n",
+	fmt.Fprintf(r.out, "%d rows, %d runs in all versions, %d responses compared, %d differences explained, in %.0f s\n",
 		r.rows, r.runs, r.compared, r.explained, time.Since(began).Seconds())
 	if o.run = r.secondRun(); o.run != nil {
 		return differential(ctx, o, r)
