@@ -231,7 +231,8 @@ func (s *sweep) needsRestart() bool {
 	}
 	cause, _, _ = strings.Cut(cause, "\n")
 	errno := s.disk.fault.errno
-	inStartup := s.startsInFault && (errno == syscall.EMFILE || !n.ready.Load())
+	inReplay := strings.Contains(cause, ": replay the journal: ") // a node with another directory still becomes ready
+	inStartup := s.startsInFault && (errno == syscall.EMFILE || inReplay || !n.ready.Load())
 	inTruncation := strings.Contains(cause, ": truncate: ") || strings.Contains(cause, ": move the first segment: ")
 	if errno != syscall.EIO && !inStartup && !inTruncation {
 		s.T.Errorf("a temporary error has ended the node or taken a directory offline: %s", cause)
