@@ -315,7 +315,7 @@ var allowed = map[string][]string{
 	"integration/members":    {"integration/groupcheck", "integration/process"}, // members owns the members of groups in the tests with faults, and records their history for groupcheck
 	"integration/operator":   {"integration/process", "integration/txncheck", "protocol/batch"},
 	"integration/proxy":      {}, // proxy causes network faults between a client and its brokers
-	"integration/soak":       {"integration/members", "integration/process", "integration/txncheck", "integration/workload", "integration/internal/queuecheck"},
+	"integration/soak":       {"compat/report", "integration/members", "integration/process", "integration/txncheck", "integration/workload", "integration/internal/queuecheck"},
 	"integration/txncheck":   {},                                            // txncheck owns the rules for correct transactions
 	"integration/workload":   {"integration/proxy", "integration/txncheck"}, // workload owns the clients of the tests with faults, and records their history for txncheck
 

@@ -31,13 +31,20 @@ type gauge struct {
 
 	mu        sync.Mutex
 	latencies []time.Duration // since the last sample
+	reference []time.Duration // the same for the other nodes
 }
 
 // times are the counters from which the shares of the CPU come.
 type times struct {
-	at          time.Time
-	node        time.Duration
-	idle, total float64 // of the machine, in ticks
+	at      time.Time
+	node    time.Duration
+	machine ticks
+}
+
+// ticks are the machine's CPU times, from /proc/stat.
+type ticks struct {
+	busy, total float64
+	stolen      float64 // the hypervisor ran something else
 }
 
 func newGauge(c *cluster) (*gauge, error) {
@@ -45,12 +52,17 @@ func newGauge(c *cluster) (*gauge, error) {
 	return &gauge{cluster: c, password: password, http: &http.Client{Timeout: wait.Limit, Transport: &http.Transport{TLSClientConfig: settings}}}, err
 }
 
-// OnBrokerE2E is a hook of kgo. It notes how long the survivor needs for a produce request.
+// OnBrokerE2E is a kgo hook that records the latency of produce requests.
 func (g *gauge) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e kgo.BrokerE2E) {
-	if broker.NodeID == survivorID && key == int16(kmsg.Produce) && e.Err() == nil {
-		g.mu.Lock()
-		defer g.mu.Unlock()
+	if key != int16(kmsg.Produce) || e.Err() != nil {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if broker.NodeID == survivorID {
 		g.latencies = append(g.latencies, e.DurationE2E())
+	} else {
+		g.reference = append(g.reference, e.DurationE2E())
 	}
 }
 
@@ -78,15 +90,18 @@ func (g *gauge) sample(ctx context.Context, round int) error {
 		}
 	}
 	now := times{at: time.Now(), node: usage.CPU}
-	if now.idle, now.total, err = machineTicks(); err != nil {
+	if now.machine, err = machineTicks(); err != nil {
 		return err
 	}
 	s.values[cpu] = 100 * float64(now.node-g.before.node) / float64(now.at.Sub(g.before.at))
-	s.values[machine] = 100 - 100*(now.idle-g.before.idle)/max(now.total-g.before.total, 1)
+	elapsed := max(now.machine.total-g.before.machine.total, 1)
+	s.values[machine] = 100 * (now.machine.busy - g.before.machine.busy) / elapsed
+	s.values[steal] = 100 * (now.machine.stolen - g.before.machine.stolen) / elapsed
 	g.before = now
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	s.latencies, g.latencies = g.latencies, nil
+	s.reference, g.reference = g.reference, nil
 	g.samples = append(g.samples, s)
 	return nil
 }
@@ -100,14 +115,15 @@ func usedKiB(ctx context.Context, dir string) (kib float64, _ error) {
 	return kib, nil
 }
 
-func machineTicks() (idle, total float64, _ error) {
+func machineTicks() (ticks, error) {
 	stat, err := os.ReadFile("/proc/stat")
 	if err != nil {
-		return 0, 0, err
+		return ticks{}, err
 	}
-	var user, nice, system, waiting, irq, softIRQ, stolen float64
+	var user, nice, system, idle, waiting, irq, softIRQ, stolen float64
 	_, err = fmt.Sscan(strings.TrimPrefix(string(stat), "cpu"), &user, &nice, &system, &idle, &waiting, &irq, &softIRQ, &stolen)
-	return idle + waiting, user + nice + system + idle + waiting + irq + softIRQ + stolen, err
+	busy := user + nice + system + irq + softIRQ
+	return ticks{busy: busy, stolen: stolen, total: busy + stolen + idle + waiting}, err
 }
 
 // metrics returns the sum of each metric's series.

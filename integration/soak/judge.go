@@ -7,6 +7,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"blumfeld/compat/report"
 )
 
 // figure is something that is measured on the survivor.
@@ -20,10 +22,12 @@ const (
 	database
 	raftLog
 	latency
+	relativeLatency // in percent of the latency of the nodes that are restarted
 	leaders
 	controller
 	cpu
 	machine
+	steal
 	figures // their number
 )
 
@@ -44,6 +48,7 @@ func (f figure) describe() (name string, _ role) {
 		memory: {"RSS MiB", judged}, heap: {"heap MiB", judged}, goroutines: {"goroutines", judged}, files: {"open files", judged},
 		database: {"etcd KiB", judged}, raftLog: {"WAL KiB", judged}, latency: {"median µs", judged},
 		leaders: {"leaders %", condition}, controller: {"active %", condition}, cpu: {"CPU %", shown}, machine: {"machine %", shown},
+		relativeLatency: {"relative %", judged}, steal: {"steal %", shown},
 	}[f]
 	return d.name, d.role
 }
@@ -53,6 +58,7 @@ type sample struct {
 	round     int
 	values    [figures]float64
 	latencies []time.Duration
+	reference []time.Duration // the latencies of the other nodes
 }
 
 // window is a range of rounds.
@@ -64,16 +70,23 @@ var early, late = window{3, 4}, window{rounds - 1, rounds}
 // tolerance is the share by which a figure may differ.
 const tolerance = 0.1
 
+// maxStealPercent is the steal time above which absolute latency depends on the hypervisor's other guests.
+const maxStealPercent = 0.5
+
 func (w window) of(samples []sample) []sample {
 	return slices.DeleteFunc(slices.Clone(samples), func(s sample) bool { return s.round < w.first || s.round > w.last })
 }
 
-// summarize returns the median of the latency, and the mean of the other figures: they rise and fall with collections and compactions.
+// summarize returns the median of the latencies, and the mean of the other figures: they rise and fall with collections and compactions.
 // A figure without data is NaN.
 func summarize(samples []sample) (values [figures]float64) {
 	var latencies []time.Duration
+	var ratios []float64 // per sample, so that both terms see the same load on the machine
 	for _, s := range samples {
 		latencies = append(latencies, s.latencies...)
+		if len(s.latencies) > 0 && len(s.reference) > 0 {
+			ratios = append(ratios, median(s.latencies)/median(s.reference))
+		}
 		for f, v := range s.values {
 			values[f] += v
 		}
@@ -81,17 +94,25 @@ func summarize(samples []sample) (values [figures]float64) {
 	for f := range values {
 		values[f] /= float64(len(samples))
 	}
-	values[latency] = math.NaN()
-	if slices.Sort(latencies); len(latencies) > 0 {
-		values[latency] = float64(latencies[len(latencies)/2]) / float64(time.Microsecond)
-	}
+	values[latency] = median(latencies) / float64(time.Microsecond)
+	values[relativeLatency] = 100 * median(ratios)
 	return values
+}
+
+// median returns NaN if there are no values.
+func median[T time.Duration | float64](values []T) float64 {
+	if len(values) == 0 {
+		return math.NaN()
+	}
+	sorted := slices.Sorted(slices.Values(values))
+	return float64(sorted[len(sorted)/2])
 }
 
 // row compares a figure in the two windows.
 type row struct {
 	early, late float64
 	fault       string // or ""
+	stolen      bool   // steal time makes the windows incomparable
 }
 
 type verdict [figures]row
@@ -99,12 +120,15 @@ type verdict [figures]row
 // judge compares the two windows.
 func judge(samples []sample) (v verdict) {
 	before, after := summarize(early.of(samples)), summarize(late.of(samples))
+	stolen := max(before[steal], after[steal]) > maxStealPercent
 	for f := range figures {
 		r := row{early: before[f], late: after[f]}
 		switch _, role := f.describe(); {
 		case role == shown:
 		case role == judged && !(r.early > 0 && r.late > 0):
 			r.fault = "was not measured"
+		case f == latency && stolen:
+			r.stolen = true
 		case role == judged && r.late > r.early*(1+tolerance):
 			r.fault = "has grown"
 		case role == condition && math.Abs(r.late-r.early) > r.early*tolerance:
@@ -129,12 +153,19 @@ func (v verdict) print(w io.Writer) {
 	for f, r := range v {
 		name, role := figure(f).describe()
 		word := r.fault
+		if r.stolen {
+			word = "not judged because of steal time"
+		}
 		if word == "" {
 			word = [...]string{judged: "ok", condition: "alike", shown: "not judged"}[role]
 		}
 		fmt.Fprintf(w, "%-10s %13.1f %13.1f %+7.1f%%  %s\n", name, r.early, r.late, 100*(r.late/r.early-1), word)
 	}
 	fmt.Fprintln(w)
+	if v[latency].stolen {
+		notes := report.Report{W: w}
+		notes.Note(report.LeftOut, "absolute latency", fmt.Sprintf("steal time is above %v%%", maxStealPercent))
+	}
 }
 
 func printHead(w io.Writer) {

@@ -18,14 +18,22 @@ func TestJudge(t *testing.T) {
 	lateLatencies := func(list ...time.Duration) func(*sample) {
 		return func(s *sample) {
 			if s.round > 10 {
-				s.latencies = list
+				s.latencies, s.reference = list, list
+			}
+		}
+	}
+	lateSteal := func(percent float64, own, others time.Duration) func(*sample) {
+		return func(s *sample) {
+			if s.round > 10 {
+				s.values[steal] = percent
+				s.latencies, s.reference = []time.Duration{own}, []time.Duration{others}
 			}
 		}
 	}
 	const grown, unlike, missing = "has grown", "differs, so the windows are not alike", "was not measured"
 	for _, c := range []struct {
 		name   string
-		change func(*sample) // of a run in which each figure is 100
+		change func(*sample) // of a run in which each figure but steal time is 100
 		want   map[figure]string
 	}{
 		{"a tenth more", set(memory, 110, 11, 12), nil},
@@ -38,12 +46,20 @@ func TestJudge(t *testing.T) {
 		{"a peak between the windows", set(heap, 900, 5, 10), nil},
 		{"a few slow requests", lateLatencies(time.Second, time.Millisecond, time.Millisecond), nil},
 		{"most requests are slower", lateLatencies(2*time.Millisecond, 1, 2*time.Millisecond), map[figure]string{latency: grown}},
-		{"no requests", lateLatencies(), map[figure]string{latency: missing}},
+		{"no requests", lateLatencies(), map[figure]string{latency: missing, relativeLatency: missing}},
 		{"a figure is always 0", set(raftLog, 0, 3, 4, 11, 12), map[figure]string{raftLog: missing}},
 		{"fewer leaders", set(leaders, 80, 11, 12), map[figure]string{leaders: unlike}},
 		{"it has become the controller", set(controller, 0, 3, 4), map[figure]string{controller: unlike}},
 		{"it never is the controller", set(controller, 0, 3, 4, 11, 12), nil},
 		{"a busy machine", set(machine, 200, 11, 12), nil},
+		{"steal time slows all nodes", lateSteal(20, time.Second, time.Second), nil},
+		{"too little steal time", lateSteal(0.5, time.Second, time.Second), map[figure]string{latency: grown}},
+		{"slower than the others", lateSteal(20, 2*time.Second, time.Second), map[figure]string{relativeLatency: grown}},
+		{"steal time and a leak", func(s *sample) {
+			set(steal, 20, 11, 12)(s)
+			set(heap, 120, 11, 12)(s)
+		}, map[figure]string{heap: grown}},
+		{"no requests to other nodes", func(s *sample) { s.reference = nil }, map[figure]string{relativeLatency: missing}},
 	} {
 		var samples []sample
 		for round := 1; round <= 12; round++ {
@@ -51,6 +67,8 @@ func TestJudge(t *testing.T) {
 			for f := range figures {
 				s.values[f] = 100
 			}
+			s.values[steal] = 0
+			s.reference = s.latencies
 			c.change(&s)
 			samples = append(samples, s)
 		}

@@ -108,9 +108,13 @@ func (s *soak) run(ctx context.Context) (err error) {
 func (s *soak) runRound(ctx context.Context, n int, end time.Time) error {
 	length := s.length / rounds
 	until := func(percent time.Duration) { backoff.Sleep(ctx, time.Until(end)-length*(100-percent)/100) }
-	clients, err := workload.Start(ctx, workload.Options{Brokers: s.Addrs(), Login: s.login, Replicas: nodes, MinInsyncReplicas: 2, Slowdown: 140,
+	clients, err := workload.Start(ctx, workload.Options{
+		Brokers: s.Addrs(), Login: s.login, Replicas: nodes, MinInsyncReplicas: 2, Slowdown: 140,
 		Configs: map[string]string{"remote.storage.enable": "true", "retention.ms": "-1", "local.retention.ms": "10000"},
-		Seed:    s.random.Uint64(), Count: func(string) {}, Errorf: s.errorf})
+		Seed:    s.random.Uint64(), Count: func(string) {}, Errorf: s.errorf,
+		// At this rate, the decisions of one ID would need more than the whole run to reach their limit in etcd.
+		TransactionalIDPrefix: fmt.Sprintf("round-%02d-", n),
+	})
 	if err != nil {
 		return err
 	}

@@ -213,7 +213,8 @@ func (c *client) options(more ...kgo.Opt) []kgo.Opt {
 		opts = append(opts, kgo.RequestTimeoutOverhead(time.Second), kgo.ProduceRequestTimeout(time.Second))
 	}
 	if !c.plain() {
-		opts = append(opts, kgo.TransactionalID(c.name), kgo.TransactionTimeout(TransactionTimeout))
+		id := c.run.opts.TransactionalIDPrefix + c.name
+		opts = append(opts, kgo.TransactionalID(id), kgo.TransactionTimeout(TransactionTimeout))
 	}
 	return slices.Concat(opts, c.run.opts.Login, more)
 }

@@ -30,6 +30,8 @@ type Options struct {
 	Configs map[string]string
 	// Login has the options for brokers with TLS and SASL. It replaces the dialer, so requests get no faults: a late one could not log in.
 	Login []kgo.Opt
+	// TransactionalIDPrefix precedes each transactional ID. Runs with the same prefix use the same IDs.
+	TransactionalIDPrefix string
 	// Slowdown multiplies the pauses between the clients' writes, for a light load. 0 stands for 1.
 	Slowdown int
 	Seed     uint64
