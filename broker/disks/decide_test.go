@@ -57,6 +57,8 @@ func TestDecide(t *testing.T) {
 		{"old data has no evidence", []Dir{dir(1, 0), dir(2, 0)}, nil, Replica{}, New, "", false},
 		{"old data, and a disk is not mounted", []Dir{dir(1, 0), empty}, nil, Replica{}, Lost, Directory, false},
 		{"old data, and a directory is left out", []Dir{dir(1, 0)}, nil, Replica{}, Lost, Directory, false},
+		{"a restore leaves no generation number to compare", []Dir{a, dir(2, 4)}, nil, Replica{Logs: inB}, Whole, "", false},
+		{"a restore does not hide missing files", []Dir{a, b}, nil, Replica{Logs: []Log{{Lacks: "x"}}}, Lost, Files, false},
 		{"a restore on a new machine", []Dir{vouched}, nil, Replica{}, Lost, Directory, true},
 	} {
 		got := Decide(Facts{Dirs: tt.dirs, Registered: slices.Clone(tt.registered), Replicas: []Replica{tt.replica}}).Replicas[0]

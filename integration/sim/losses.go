@@ -101,10 +101,12 @@ func (c *cluster) restoreCopy(n *node) {
 	recent := slices.ContainsFunc(announced.Directories, func(d metadata.Directory) bool {
 		return metadata.FormatID(d.ID) == id && d.Stamp <= stamp
 	})
-	c.note("broker %d: %s; it looks like a power failure: %t", n.id, OldCopy, recent)
+	unregistered := len(announced.Directories) == 0 // a metadata restore drops all registrations
+	undetectable := recent || unregistered
+	c.note("broker %d: %s; it looks like a power failure: %t", n.id, OldCopy, undetectable)
 	n.disk, n.copy = n.copy, nil
 	n.disk.SetCapacity(0)
-	c.lose(n, func(place) bool { return !recent })
+	c.lose(n, func(place) bool { return !undetectable })
 }
 
 func stampOf(disk *vfs.Mem) (id string, stamp int64) {
