@@ -3,6 +3,7 @@ package main
 import (
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -84,5 +85,19 @@ func TestJudge(t *testing.T) {
 	}
 	if judge(nil).err() == nil {
 		t.Error("a run without samples has passed")
+	}
+}
+
+func TestLatencyIsReportedAsLeftOutOnlyAboveTheStealLimit(t *testing.T) {
+	for percent, want := range map[float64]bool{maxStealPercent: false, 2 * maxStealPercent: true} {
+		latencies := []time.Duration{time.Millisecond}
+		samples := []sample{{round: early.first, latencies: latencies}, {round: late.first, latencies: latencies}}
+		samples[1].values[steal] = percent
+
+		var out strings.Builder
+		judge(samples).print(&out)
+		if got := strings.Contains(out.String(), "\nleft out: absolute latency"); got != want {
+			t.Errorf("%v%% steal time: left out is %t, want %t:\n%s", percent, got, want, &out)
+		}
 	}
 }
