@@ -124,6 +124,7 @@ func (c *cluster) restore(kind Fault) {
 		return // see steady
 	}
 	c.stopAll(kind)
+	c.restored = true
 	var file bytes.Buffer
 	s := store.NewMem()
 	c.must(metadata.WriteBackup(ctx, c.copyStore(b), &file))

@@ -101,7 +101,7 @@ func (c *cluster) restoreCopy(n *node) {
 	recent := slices.ContainsFunc(announced.Directories, func(d metadata.Directory) bool {
 		return metadata.FormatID(d.ID) == id && d.Stamp <= stamp
 	})
-	unregistered := len(announced.Directories) == 0 // a metadata restore drops all registrations
+	unregistered := c.restored && len(announced.Directories) == 0
 	undetectable := recent || unregistered
 	c.note("broker %d: %s; it looks like a power failure: %t", n.id, OldCopy, undetectable)
 	n.disk, n.copy = n.copy, nil

@@ -71,6 +71,7 @@ type cluster struct {
 	faults, without []Fault
 	faultsUntil     time.Duration
 	onlyVictim      *node // after killAll, the one node that has lost records; nil before
+	restored        bool  // a metadata restore has discarded the registered log directories
 
 	// The following values differ from seed to seed.
 	minInsync      int32
