@@ -120,17 +120,18 @@ type verdict [figures]row
 // judge compares the two windows.
 func judge(samples []sample) (v verdict) {
 	before, after := summarize(early.of(samples)), summarize(late.of(samples))
-	stolen := max(before[steal], after[steal]) > maxStealPercent
 	for f := range figures {
 		r := row{early: before[f], late: after[f]}
 		switch _, role := f.describe(); {
 		case role == shown:
 		case role == judged && !(r.early > 0 && r.late > 0):
 			r.fault = "was not measured"
-		case f == latency && stolen:
+		case f == latency && after[steal] > maxStealPercent:
 			r.stolen = true
 		case role == judged && r.late > r.early*(1+tolerance):
 			r.fault = "has grown"
+		case f == latency && before[steal] > maxStealPercent: // an inflated baseline can hide growth, but not cause it
+			r.stolen = true
 		case role == condition && math.Abs(r.late-r.early) > r.early*tolerance:
 			r.fault = "differs, so the windows are not alike"
 		}

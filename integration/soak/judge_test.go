@@ -60,6 +60,10 @@ func TestJudge(t *testing.T) {
 			set(steal, 20, 11, 12)(s)
 			set(heap, 120, 11, 12)(s)
 		}, map[figure]string{heap: grown}},
+		{"early steal time excuses no growth", func(s *sample) {
+			set(steal, 20, 3, 4)(s)
+			lateLatencies(time.Second)(s)
+		}, map[figure]string{latency: grown}},
 		{"no requests to other nodes", func(s *sample) { s.reference = nil }, map[figure]string{relativeLatency: missing}},
 	} {
 		var samples []sample
@@ -89,15 +93,17 @@ func TestJudge(t *testing.T) {
 }
 
 func TestLatencyIsReportedAsLeftOutOnlyAboveTheStealLimit(t *testing.T) {
-	for percent, want := range map[float64]bool{maxStealPercent: false, 2 * maxStealPercent: true} {
+	const limit, above = maxStealPercent, 2 * maxStealPercent
+	for percent, want := range map[[2]float64]bool{{limit, limit}: false, {above, 0}: true, {0, above}: true} {
 		latencies := []time.Duration{time.Millisecond}
 		samples := []sample{{round: early.first, latencies: latencies}, {round: late.first, latencies: latencies}}
-		samples[1].values[steal] = percent
+		samples[0].values[steal] = percent[0]
+		samples[1].values[steal] = percent[1]
 
 		var out strings.Builder
 		judge(samples).print(&out)
 		if got := strings.Contains(out.String(), "\nleft out: absolute latency"); got != want {
-			t.Errorf("%v%% steal time: left out is %t, want %t:\n%s", percent, got, want, &out)
+			t.Errorf("steal time %v: left out is %t, want %t:\n%s", percent, got, want, &out)
 		}
 	}
 }
