@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -28,7 +29,7 @@ type disks struct {
 func newDisks() *disks {
 	d := &disks{}
 	d.FS = vfs.Inject(vfs.NewMem(time.Now), func(op vfs.Op) error {
-		if failed := d.failed.Load(); failed != nil && strings.HasPrefix(op.Path, *failed) {
+		if failed := d.failed.Load(); failed != nil && strings.HasPrefix(filepath.ToSlash(op.Path), *failed) {
 			return syscall.EIO
 		}
 		return nil

@@ -3,6 +3,7 @@ package broker
 import (
 	"fmt"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -283,7 +284,7 @@ func testUnreadableLogDirIsNotChanged(t *testing.T) {
 	var failed atomic.Bool
 	working := s.disk.FS
 	s.disk.FS = vfs.Inject(working, func(op vfs.Op) error {
-		if strings.HasPrefix(op.Path, "/two") && !failed.Swap(true) {
+		if strings.HasPrefix(filepath.ToSlash(op.Path), "/two") && !failed.Swap(true) {
 			return syscall.EIO
 		}
 		return nil
